@@ -6,12 +6,14 @@ use clap::Subcommand;
 use proto::site::{
     AcceptBmcKeyRequest, BmcKey, BmcLoginRequest, HostEvent, HostRef, ListBmcKeysRequest, ListHostsRequest,
 };
+use rules::Purpose;
 use types::one_line;
 
 use crate::{
     connect::Controller,
     failure::Failure,
     output::{Format, ago, table},
+    purpose::is_in_state_for,
 };
 
 #[derive(Subcommand)]
@@ -101,7 +103,7 @@ pub(crate) async fn run(command: BmcCommand, mut controller: Controller, format:
                 }
             };
             let (leaving, hosts): (Vec<_>, Vec<_>) =
-                hosts.into_iter().partition(|host| host.state.starts_with("Decommissioning"));
+                hosts.into_iter().partition(|host| is_in_state_for(host, Purpose::Decommissioning));
             leaving.iter().for_each(|host| crate::terminal::warn(&format!("{} is left out", one_line(&host.name))));
             let hosts: Vec<_> = hosts.into_iter().map(|host| host.name).collect();
             if hosts.is_empty() {

@@ -31,6 +31,7 @@ mod named_item;
 mod output;
 mod pki;
 mod pool;
+mod purpose;
 mod rollout;
 mod rules;
 mod security_group;

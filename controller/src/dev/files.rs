@@ -37,7 +37,12 @@ pub(super) fn write(path: &Path, text: &str) -> Result<()> {
 }
 
 /// Writes the files of a site with these machines, and returns its configuration.
-pub(super) fn write_site(directory: &Path, machines: &Machines, external_fabric: bool) -> Result<Config> {
+pub(super) fn write_site(
+    directory: &Path,
+    machines: &Machines,
+    free_state: &str,
+    external_fabric: bool,
+) -> Result<Config> {
     for name in ["boot", "firmware", IB_DOWN, UPLINK_DOWN] {
         fs::create_dir(directory.join(name)).with_context(|| format!("cannot write to {}", directory.display()))?;
     }
@@ -51,10 +56,10 @@ pub(super) fn write_site(directory: &Path, machines: &Machines, external_fabric:
     for (name, text) in [
         ("README.txt", include_str!("files/README.txt")),
         ("site-controller.toml", include_str!("files/site-controller.toml")),
-        ("site.yaml", (network + hosts(&machines.hosts).as_str()).as_str()),
-        ("spare-host.yaml", hosts(std::slice::from_ref(&machines.spare_host)).as_str()),
+        ("site.yaml", (network + hosts(&machines.hosts, free_state).as_str()).as_str()),
+        ("spare-host.yaml", hosts(std::slice::from_ref(&machines.spare_host), free_state).as_str()),
         ("delivery.csv", machines.sheet().as_str()),
-        ("spare-dpu.yaml", hosts(std::slice::from_ref(&machines.with_spare_dpu)).as_str()),
+        ("spare-dpu.yaml", hosts(std::slice::from_ref(&machines.with_spare_dpu), free_state).as_str()),
         ("firmware.yaml", catalogue("2.1.5", &installed).as_str()),
         ("firmware-newer.yaml", catalogue("2.7.5", UEFI_IMAGE).as_str()),
         ("firmware-bad.yaml", catalogue("2.8.0", BAD_IMAGE).as_str()),
@@ -71,7 +76,7 @@ pub(super) fn write_site(directory: &Path, machines: &Machines, external_fabric:
 }
 
 /// The part of a site file that describes hosts.
-fn hosts(hosts: &[Host]) -> String {
-    let entries: String = hosts.iter().map(Host::entry).collect();
+fn hosts(hosts: &[Host], free_state: &str) -> String {
+    let entries: String = hosts.iter().map(|host| host.entry(free_state)).collect();
     format!("bmc: {{username: {BMC_USER}, password: {BMC_PASSWORD}}}\nhosts:\n{entries}")
 }

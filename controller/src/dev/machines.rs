@@ -54,7 +54,7 @@ pub(super) struct Host {
     pub(super) machine: Machine,
     pub(super) dpu: Machine,
     rack: usize,
-    /// It starts as `Ready`, like a host that is taken over from another system.
+    /// The host starts in a free state, like a host that is taken over from another system.
     is_adopted: bool,
 }
 
@@ -124,7 +124,7 @@ impl Host {
     }
 
     /// Its entry in the list `hosts` of a site file.
-    pub(super) fn entry(&self) -> String {
+    pub(super) fn entry(&self, free_state: &str) -> String {
         let Self { machine: host, dpu, rack, is_adopted } = self;
         let bmc = |of: &Machine, port| format!("{{url: \"{}\", mac: \"{}\"}}", of.bmc.url(), mac(port, of.number));
         let mut lines = vec![
@@ -136,7 +136,7 @@ impl Host {
             "  instance_type: gpu-8".to_owned(),
             format!("  rack: r{rack}"),
         ];
-        lines.extend(is_adopted.then(|| "  initial_state: Ready".to_owned()));
+        lines.extend(is_adopted.then(|| format!("  initial_state: {free_state}")));
         lines.extend([
             "  dpus:".to_owned(),
             format!("    - name: {}", dpu.name),

@@ -10,6 +10,8 @@ use std::{
 };
 
 use anyhow::{Context as _, Result, anyhow};
+use rules::Purpose;
+use store::PackFile;
 use tokio::{
     sync::watch,
     task::JoinSet,
@@ -64,7 +66,12 @@ pub async fn run(options: Options, listen: Option<SocketAddr>, rules: Option<Pat
     // No host can be allocated before an agent has read its ports.
     let for_others = if options.external_fabric { Duration::ZERO } else { SETTLING };
     let for_tenant = if rules.is_some() || options.external_fabric { for_others } else { SETTLING_OF_TENANT };
-    let mut config = configure(files::write_site(directory, &machines, options.external_fabric)?, listen, rules)?;
+    let pack = match &rules {
+        Some(directory) => app::read_pack_dir(directory)?,
+        None => app::ShippedPack::current().files(),
+    };
+    let config = files::write_site(directory, &machines, &free_state(&pack), options.external_fabric)?;
+    let mut config = configure(config, listen, rules, &pack);
     // Two hosts a second, and never less often than a real site.
     config.sensors.interval_secs = (f64::from(options.hosts) / 2.0).clamp(4.0, 60.0);
     config.site.dpf = options.dpf.into();
@@ -93,29 +100,36 @@ pub async fn run(options: Options, listen: Option<SocketAddr>, rules: Option<Pat
     ran.and(stopped).and(removed)
 }
 
+/// Returns the state in which hosts are taken over. If the pack has errors or no such state, this is the default, and the
+/// controller says what is wrong when it starts.
+fn free_state(pack: &[PackFile]) -> String {
+    if let Ok(rules) = app::load_pack_files(pack.to_vec())
+        && let Some(state) = rules.first_state_for(Purpose::Free)
+    {
+        return state.to_string();
+    }
+    Purpose::Free.defaults().first().copied().unwrap_or_default().to_owned()
+}
+
 /// Completes the configuration of the directory with the options.
-fn configure(mut config: fleet::Config, listen: Listen, rules: Option<PathBuf>) -> Result<fleet::Config> {
+fn configure(mut config: fleet::Config, listen: Listen, rules: Option<PathBuf>, pack: &[PackFile]) -> fleet::Config {
     // A timeout that the rules lack must not be set.
-    let declared = match &rules {
-        Some(directory) => app::read_pack_dir(directory)?,
-        None => app::ShippedPack::current().files(),
-    };
     for (name, seconds) in SHORT_TIMEOUTS {
-        if declared.iter().any(|file| file.text.contains(&format!("timeout(\"{name}\","))) {
+        if pack.iter().any(|file| file.text.contains(&format!("timeout(\"{name}\","))) {
             config.rule_timeouts.insert(name.to_owned(), seconds);
         }
     }
     // Rules of an older release do not say what hosts boot.
-    if !declared.iter().any(|file| file.text.contains("boots(\"")) {
+    if !pack.iter().any(|file| file.text.contains("boots(\"")) {
         (config.boot, config.site.boot_service) = (None, false);
     }
-    Ok(fleet::Config {
+    fleet::Config {
         listen: listen.grpc,
         ui_listen: Some(listen.page),
         metrics_listen: Some(listen.metrics),
         rules,
         ..config
-    })
+    }
 }
 
 /// The running parts.

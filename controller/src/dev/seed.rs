@@ -10,8 +10,9 @@ use proto::{
         InstanceAllocationRequest, InstanceConfig, InstanceInterfaceConfig, InstanceNetworkConfig, Metadata,
         TenantConfig, forge_client::ForgeClient, instance_interface_config::NetworkDetails,
     },
-    site::{CreateVpcRequest, DpuStatus, HostEvent, HostRef, HostSummary, site_client::SiteClient},
+    site::{CreateVpcRequest, DpuStatus, GetFabricRequest, HostEvent, HostRef, HostSummary, site_client::SiteClient},
 };
+use rules::Purpose;
 use tokio::time::sleep;
 use tonic::transport::Channel;
 use tracing::debug;
@@ -73,12 +74,12 @@ pub(super) async fn settle(controller: &Channel, machines: &Machines, hosts: &[H
     let (running, stuck) = (machines.running(), machines.stuck());
     for host in hosts {
         let is = |other: &Host| other.machine.id == host.machine.id;
-        let state = match (is(stuck), running.is_some_and(is)) {
-            (true, _) => "Assigned/WaitingForNetworkConfig",
-            (_, true) => "Assigned/Ready",
-            _ => "Ready",
+        let purpose = match (is(stuck), running.is_some_and(is)) {
+            (true, _) => Purpose::Assigned,
+            (_, true) => Purpose::InUse,
+            _ => Purpose::Free,
         };
-        while !has_settled(controller, host, state).await {
+        while !has_settled(controller, host, purpose).await {
             sleep(POLL_INTERVAL).await;
         }
     }
@@ -109,16 +110,29 @@ async fn allocate(controller: &Channel, host: &Host, name: &str, prefix: &str) {
     }
 }
 
-/// Whether the host is in this state, and its DPU has run its configuration for long enough to judge it.
-async fn has_settled(controller: &Channel, host: &Host, state: &str) -> bool {
+/// Whether the host is in a state for this purpose, and its DPU has run its configuration for long enough to judge it.
+async fn has_settled(controller: &Channel, host: &Host, purpose: Purpose) -> bool {
     let request = HostRef { host: host.machine.name.clone() };
     let Ok(detail) = SiteClient::new(controller.clone()).get_host(request).await else { return false };
     let detail = detail.into_inner();
+    // A tenant's host passes several assigned states before it is on its tenant's network.
+    if purpose == Purpose::Assigned && detail.use_admin_network {
+        return false;
+    }
     let is_current = |dpu: &DpuStatus| {
         dpu.applied_network_config_version == dpu.desired_network_config_version
             && dpu.applied_instance_network_config_version == dpu.desired_instance_network_config_version
             && dpu.alerts.iter().all(|alert| alert.probe != "PostConfigCheckWait")
     };
-    let is_there = |host: HostSummary| host.state == state && !host.alerts.iter().any(|probe| probe == "IbPortUnread");
-    detail.dpus.iter().all(is_current) && detail.summary.is_some_and(is_there)
+    let is_there = |host: HostSummary| host.purposes.iter().any(|name| name == purpose.name());
+    detail.dpus.iter().all(is_current)
+        && detail.summary.is_some_and(is_there)
+        && !has_unread_port(controller, host).await
+}
+
+/// True if the fabric's agent has yet to read an InfiniBand port of the host.
+async fn has_unread_port(controller: &Channel, host: &Host) -> bool {
+    let request = GetFabricRequest { host: host.machine.name.clone() };
+    let fabric = SiteClient::new(controller.clone()).get_fabric(request).await;
+    fabric.is_ok_and(|fabric| fabric.get_ref().ports.iter().any(|port| port.state == "unread"))
 }

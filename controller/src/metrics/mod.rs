@@ -121,7 +121,8 @@ pub(crate) async fn render(sources: Option<&Sources>, certificate_end: Option<Ti
 async fn open_site(registry: &mut Registry, sources: &Sources) -> Result<()> {
     let Sources { store, rollouts, rules, counters, calls, .. } = sources;
     let now = Timestamp::now();
-    let stats = store.stats(now.before(silence_limit(&rules.current()))).await?;
+    let mut stats = store.stats(now.before(silence_limit(&rules.current()))).await?;
+    stats.updating = rules.hosts_updating(&*store.cached().await?);
     certificates(registry, &stats, now);
     if let Some(network) = &rollouts.network() {
         let capacities = capacities(network, &store.cached().await?.networks());
@@ -141,7 +142,7 @@ async fn open_site(registry: &mut Registry, sources: &Sources) -> Result<()> {
     database(registry, store);
     management_dhcp::register(registry, &sources.management, now);
     if let Some(site) = sources.store.cached_now().filter(|_| sources.switches.firmware_check) {
-        firmware::register(registry, &app::firmware::overview(&site.all()));
+        firmware::register(registry, &app::firmware::overview_with(&site.all(), &|record| rules.of(record)));
     }
     if let Some(fabric) = sources.fabric.overview(&*store.cached().await?, &sources.switches, None) {
         infiniband::register(registry, fabric);

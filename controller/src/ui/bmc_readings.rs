@@ -12,6 +12,7 @@ use std::{
 use app::reconcile::{BmcOverview, BmcQuery};
 use fleet::HostRecord;
 use proto::MachineId;
+use rules::{Purpose, RuleSet};
 
 const INTERVAL: Duration = Duration::from_secs(30);
 
@@ -25,7 +26,7 @@ const PATIENCE: Duration = Duration::from_millis(500);
 const MAX_READS: usize = 8;
 
 /// States in which the stored credentials may not be those of the BMC: a refused login can lock its account.
-const NOT_READ_IN: [&str; 3] = ["Decommissioning", "ForceDeletion", "RotatingBmc"];
+const NOT_READ_IN: [Purpose; 3] = [Purpose::Decommissioning, Purpose::Deletion, Purpose::BmcRotation];
 
 struct Reading {
     began: Instant,
@@ -46,9 +47,11 @@ pub(super) struct BmcReadings(Arc<Mutex<BTreeMap<MachineId, Reading>>>);
 
 impl BmcReadings {
     /// The last reading of a host. Starts the next one if that is due.
-    pub(super) async fn of(&self, query: &BmcQuery, record: &HostRecord) -> Option<BmcOverview> {
+    pub(super) async fn of(&self, query: &BmcQuery, record: &HostRecord, rules: &RuleSet) -> Option<BmcOverview> {
         let id = &record.host.id;
-        if record.host.bmc.url.is_empty() || NOT_READ_IN.contains(&record.life.state.top()) {
+        if record.host.bmc.url.is_empty()
+            || NOT_READ_IN.iter().any(|purpose| rules.is_for(*purpose, &record.life.state))
+        {
             return None;
         }
         if self.begin(id) {

@@ -10,6 +10,7 @@ use app::{
 };
 use fleet::HostRecord;
 use proto::site::{HostSummary, ListHostsRequest, site_server::Site as _};
+use rules::RuleSet;
 use serde::Serialize;
 use tokio::sync::Mutex;
 use tonic::Status;
@@ -105,7 +106,7 @@ impl Census {
                     let name = clipped(&instance.metadata.name, 64);
                     affected = Some(AffectedInstance { id: instance.id.to_string(), name, seen });
                 }
-                census.add(host, &record, affected);
+                census.add(host, &record, &site.ops().queries().rules_of(&record), affected);
             }
             page_token = page.next_page_token;
             if page_token.is_empty() {
@@ -118,7 +119,7 @@ impl Census {
         Ok(census)
     }
 
-    fn add(&mut self, host: HostSummary, record: &HostRecord, instance: Option<AffectedInstance>) {
+    fn add(&mut self, host: HostSummary, record: &HostRecord, rules: &RuleSet, instance: Option<AffectedInstance>) {
         let group = AttentionGroup::of(&host);
         self.states.add_host(&host);
         let rack = self.racks.entry(host.rack.clone()).or_default();
@@ -128,7 +129,7 @@ impl Census {
         rack.dpus_ready += u64::from(host.dpus_ready);
         let troubles = Trouble::all_of(&host).collect();
         let Some(AttentionGroup { trouble, reason: gist }) = group else { return };
-        let urgency = Urgency::of(&host, record, instance.as_ref().map(|instance| instance.seen.state.as_str()));
+        let urgency = Urgency::of(&host, record, rules, instance.as_ref().map(|instance| instance.seen.state.as_str()));
         *rack.attention.entry(urgency).or_default() += 1;
         let reports = record.health.values().flatten().chain(&record.rack_health);
         let mut messages = reports.flat_map(|applied| &applied.report.alerts).map(|alert| alert.message.as_str());

@@ -4,16 +4,11 @@ use app::Trouble;
 use fleet::HostRecord;
 use maud::Markup;
 use proto::site::HostSummary;
+use rules::{Purpose, RuleSet};
 use serde::Serialize;
 use types::HealthAlert;
 
 use super::parts::badge;
-
-/// Probes of alerts that announce work.
-const PLANNED_PROBES: [&str; 2] = ["Maintenance", "HostUpdateInProgress"];
-
-/// With this classification, an operator asks that nobody be paged about a host.
-const SUPPRESS: &str = "SuppressExternalAlerting";
 
 /// The rules raise the alert of this source by themselves, so it announces no work.
 const IMAGE_SOURCE: &str = "scout";
@@ -31,13 +26,13 @@ impl Urgency {
     pub(super) const ALL: [Self; 3] = [Self::TenantWaits, Self::Unplanned, Self::Planned];
 
     /// Of a host that needs attention. `tenant_state` is what its tenant sees, if it has one.
-    pub(super) fn of(host: &HostSummary, record: &HostRecord, tenant_state: Option<&str>) -> Self {
+    pub(super) fn of(host: &HostSummary, record: &HostRecord, rules: &RuleSet, tenant_state: Option<&str>) -> Self {
         match tenant_state {
             // Nobody waits for an instance that they have released.
             Some(state) if !state.starts_with("terminat") && (state != "ready" || host.quarantined) => {
                 Self::TenantWaits
             }
-            _ if is_planned(host, record) => Self::Planned,
+            _ if is_planned(host, record, rules) => Self::Planned,
             _ => Self::Unplanned,
         }
     }
@@ -68,12 +63,14 @@ impl Urgency {
 }
 
 /// Whether an operator has suppressed a host's alerting, or announced work is all that is wrong with it.
-pub(super) fn is_planned(host: &HostSummary, record: &HostRecord) -> bool {
+pub(super) fn is_planned(host: &HostSummary, record: &HostRecord, rules: &RuleSet) -> bool {
     let reports = record.health.values().flatten().chain(&record.rack_health).map(|applied| &applied.report);
     let mut alerts = reports.filter(|report| report.source != IMAGE_SOURCE).flat_map(|report| &report.alerts);
-    let suppresses = |alert: &HealthAlert| alert.classifications.iter().any(|class| class == SUPPRESS);
+    let suppresses = |alert: &HealthAlert| {
+        alert.classifications.iter().any(|class| rules.purposes().includes(Purpose::NoPaging, class))
+    };
     let is_only_work = !host.alerts.is_empty()
-        && host.alerts.iter().all(|probe| PLANNED_PROBES.contains(&probe.as_str()))
+        && host.alerts.iter().all(|probe| rules.purposes().includes(Purpose::PlannedWork, probe))
         && Trouble::all_of(host).all(|trouble| matches!(trouble, Trouble::Withheld | Trouble::Alerting));
     is_only_work || alerts.any(suppresses)
 }

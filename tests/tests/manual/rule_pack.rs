@@ -1,9 +1,9 @@
-//! Generates the references of states, facts and actions.
+//! Generates the references of states, purposes, facts and actions.
 
 use std::fmt::Write as _;
 
 use anyhow::{Result, anyhow};
-use rules::{FactType, GraphArm, GraphState, RuleSet, StateKind};
+use rules::{FactType, GraphArm, GraphState, Purpose, PurposeKind, RuleSet, StateKind};
 
 use crate::generated::{header, is_current, names, row};
 
@@ -75,6 +75,21 @@ fn the_reference_of_states_is_current() -> Result<()> {
         page += &row(&[&format!("`{}`", rule.name), &reasons(&rule.arms), &targets(&rule.arms)]);
     }
     is_current("states.md", "rules/managed_host", &page)
+}
+
+#[test]
+fn the_reference_of_purposes_is_current() -> Result<()> {
+    let mut page = "# Purposes\n\n\
+        What a pack can tell the controller with [`purpose`](../rule-language.md#purposes). The default counts in a pack\n\
+        that does not declare the purpose.\n"
+        .to_owned();
+    for kind in [PurposeKind::State, PurposeKind::Probe, PurposeKind::Classification] {
+        write!(page, "\n## Of a {}\n{}", kind.name(), header(&["Purpose", "Meaning", "Default"]))?;
+        for purpose in Purpose::all().filter(|purpose| purpose.kind() == kind) {
+            page += &row(&[&names([purpose.name()]), purpose.meaning(), &names(purpose.defaults())]);
+        }
+    }
+    is_current("purposes.md", "rules/src/ir/purpose.rs", &page)
 }
 
 #[test]

@@ -5,7 +5,7 @@
 
 use fleet::{HostRecord, boot::BootRecord, network::unconfirmed_network};
 use proto::forge::instance_operating_system_config::Variant;
-use rules::BootTarget;
+use rules::{BootTarget, Purpose, RuleSet, StatePath};
 use types::Timestamp;
 
 use super::service::BootService;
@@ -32,6 +32,8 @@ pub(crate) struct Request {
     pub(crate) choice: Option<BootTarget>,
     /// Whether the rules have any `boots` line.
     pub(crate) declares_boots: bool,
+    /// The answer of [`has_no_tenant`] for the host.
+    pub(crate) has_no_tenant: bool,
     /// Whether the site is paused after a restore.
     pub(crate) paused: bool,
     pub(crate) now: Timestamp,
@@ -72,7 +74,7 @@ pub(crate) fn plan<'a>(service: &BootService, record: &'a HostRecord, request: R
         // The backup may be from before an installation or an allocation.
         Some(_) if request.paused => Plan::Wait("the site is paused"),
         Some(BootTarget::Installer) => installer(record, request.route),
-        Some(BootTarget::Discovery) if record.instance.is_some() && !has_no_tenant(record) => {
+        Some(BootTarget::Discovery) if record.instance.is_some() && !request.has_no_tenant => {
             Plan::RelayedImage(BootTarget::Discovery)
         }
         Some(BootTarget::Discovery) => identity_refusal(service, record, request).map_or(Plan::Discovery, Plan::Wait),
@@ -81,10 +83,16 @@ pub(crate) fn plan<'a>(service: &BootService, record: &'a HostRecord, request: R
 
 /// Whether the host is meant to be on the admin network, and has no instance, or one that waits for its first hand-over
 /// while the rules do other work, such as wiping a new disk.
-pub(crate) fn has_no_tenant(record: &HostRecord) -> bool {
-    let state = &record.life.state;
-    let is_prepared = || !is_handed_over(record) && state.as_str() != "Ready" && !state.is_within("Assigned");
+pub(crate) fn has_no_tenant(record: &HostRecord, rules: &RuleSet) -> bool {
+    let is_prepared = || !is_handed_over(record) && is_other_work(&record.life.state, rules);
     record.host.use_admin_network && (record.instance.is_none() || is_prepared())
+}
+
+/// True if a state is known to be neither `free` nor `assigned`. The default names count beside the declared ones, and
+/// nothing is known under a pack that has no state for `assigned`.
+fn is_other_work(state: &StatePath, rules: &RuleSet) -> bool {
+    let may_be_for = |purpose: Purpose| purpose.is_default_of(state.as_str()) || rules.is_for(purpose, state);
+    !may_be_for(Purpose::Free) && !may_be_for(Purpose::Assigned) && rules.first_state_for(Purpose::Assigned).is_some()
 }
 
 fn installer(record: &HostRecord, route: Route) -> Plan<'_> {
@@ -103,7 +111,7 @@ fn installer(record: &HostRecord, route: Route) -> Plan<'_> {
 
 /// Why whatever runs on the host may not get the identity of its discovery image.
 fn identity_refusal(service: &BootService, record: &HostRecord, request: Request) -> Option<&'static str> {
-    if !matches!(request.route, Route::AdminAddress | Route::Lease) || !has_no_tenant(record) {
+    if !matches!(request.route, Route::AdminAddress | Route::Lease) || !request.has_no_tenant {
         return Some("this host has not asked from its address on the admin network");
     }
     if record.lacks_primary_dpu() || unconfirmed_network(record).is_some() {
@@ -125,5 +133,30 @@ fn identity_refusal(service: &BootService, record: &HostRecord, request: Request
             }
         }
         _ => Some("this host has not been restarted since it left its tenant"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_missing_or_wrong_purpose_does_not_make_a_tenants_state_other_work() {
+        let states = r#"
+            initial("Rented");
+            state("Rented").no_sla().go("Wiping");
+            state("Wiping").terminal().no_sla().wait("End");"#;
+        let declared = r#"purpose("assigned", "Rented"); purpose("free", []);"#;
+        for (purposes, state, expected) in [
+            (declared, "Wiping", true),
+            (declared, "Rented", false),
+            (declared, "Assigned/Init", false),
+            (declared, "Ready", false),
+            ("", "Rented", false),
+        ] {
+            let files = [("a.rhai".to_owned(), format!("{states}{purposes}"))];
+            let rules = rules::load_files(files, &rules::LoadOptions::default()).unwrap();
+            assert_eq!(is_other_work(&state.into(), &rules), expected, "{purposes} {state}");
+        }
     }
 }

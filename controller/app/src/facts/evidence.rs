@@ -52,10 +52,11 @@ pub(super) fn attestation(record: &HostRecord, site: &rules::Site, reported: Att
 
 /// Adds the facts of a run that has begun in the host's present state.
 pub(super) fn add_run(record: &HostRecord, facts: &mut Validation) {
-    if !record.life.state.is_within("Validation") {
+    // Most hosts have only an old run, whose value need not be parsed.
+    if record.finding(&record.host.id, RUN.id()).is_none_or(|run| run.at.micros() <= record.life.version.micros()) {
         return;
     }
-    let Some(run) = RUN.of(record).filter(|run| run.at.micros() > record.life.version.micros()) else { return };
+    let Some(run) = RUN.of(record) else { return };
     let run = run.value;
     (facts.running, facts.planned_time) = (run.running, run.planned_secs.into());
     (facts.failed_tests, facts.errors) = (run.failed.into(), run.errors.into());

@@ -6,10 +6,8 @@ use fleet::{
     EventKind, Host, HostRecord,
     hardware::{HardwareSummary, SkuVerdict},
 };
+use rules::{Purpose, RuleSet};
 use types::Components;
-
-/// The states in which a host's reason has its differences from its SKU.
-const BOM_STATES: &str = "BomValidating/";
 
 /// Whether a host has to be cleaned before it gets a tenant.
 pub(crate) fn is_cleaning_due(record: &HostRecord) -> bool {
@@ -64,7 +62,12 @@ pub(super) fn hardware(record: &HostRecord, site: &rules::Site, validation: &mut
 
 /// A host's reason with what is wrong with its hardware: why its cleaning has failed, how it differs from its SKU, and why
 /// the fabric does not show what its instance needs.
-pub(crate) fn with_hardware_faults(record: &HostRecord, snapshot: &rules::Snapshot, reason: Arc<str>) -> Arc<str> {
+pub(crate) fn with_hardware_faults(
+    record: &HostRecord,
+    rules: &RuleSet,
+    snapshot: &rules::Snapshot,
+    reason: Arc<str>,
+) -> Arc<str> {
     let hardware = &snapshot.hardware;
     let mut faults = super::evidence::faults(record, snapshot);
     if hardware.reported && snapshot.host.cleanup_failed {
@@ -75,7 +78,7 @@ pub(crate) fn with_hardware_faults(record: &HostRecord, snapshot: &rules::Snapsh
     } else if hardware.new_disks > 0 {
         faults.push(format!("new disks that are not wiped yet: {}", hardware.new_disks));
     }
-    if hardware.skus_in_site_file && snapshot.state.path.as_str().starts_with(BOM_STATES) {
+    if hardware.skus_in_site_file && rules.is_for(Purpose::BomValidation, &snapshot.state.path) {
         let verdict = SkuVerdict::of(&snapshot.site.skus, &record.host, &HardwareSummary::cached(record));
         faults.extend(verdict.as_ref().and_then(SkuVerdict::fault));
     }

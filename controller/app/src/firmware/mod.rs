@@ -11,7 +11,7 @@ mod versions;
 
 pub use catalogue::Catalogue;
 pub(crate) use catalogue::{Component, DpuFirmware, HostFirmware, Image, UpdateMethod};
-pub use overview::overview;
+pub use overview::{overview, overview_with};
 pub(crate) use step::{DpuUpdate, UpdateStep};
 pub use updates::FirmwareUpdates;
 pub(crate) use updates::ImageError;

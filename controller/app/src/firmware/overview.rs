@@ -7,22 +7,33 @@ use fleet::{
     hardware::{Installed, Standing},
 };
 use proto::site::{FirmwareVersion, FirmwareVersions};
+use rules::{Purpose, RuleSet};
 
 use super::progress::Progress;
 
 /// Hosts that are named for a failure, and reasons for unread ones.
 const MAX_NAMED: usize = 10;
 
-/// The table for these hosts.
+/// [`overview_with`] for a pack that declares no purposes.
 #[must_use]
 pub fn overview(records: &[Arc<HostRecord>]) -> FirmwareVersions {
+    versions(records, &|record| Purpose::Decommissioning.is_default_of(record.life.state.as_str()))
+}
+
+/// Returns the table for these hosts. `rules_of` gives the rules that decide a host.
+#[must_use]
+pub fn overview_with(records: &[Arc<HostRecord>], rules_of: &dyn Fn(&HostRecord) -> Arc<RuleSet>) -> FirmwareVersions {
+    versions(records, &|record| rules_of(record).is_for(Purpose::Decommissioning, &record.life.state))
+}
+
+fn versions(records: &[Arc<HostRecord>], is_leaving: &dyn Fn(&HostRecord) -> bool) -> FirmwareVersions {
     let (mut table, mut progress) = (FirmwareVersions::default(), Progress::default());
     let mut counts: BTreeMap<Installed, u32> = BTreeMap::new();
     for record in records {
         let standing = Standing::of(record).unwrap_or_default();
         progress.add(record, &standing);
         // Its BMCs are not read any more.
-        if record.life.state.is_within("Decommissioning") {
+        if is_leaving(record) {
             continue;
         }
         table.unread += u32::from(standing.read_at == 0 || !standing.fault.is_empty());

@@ -6,10 +6,7 @@ use fleet::{
     Dpu, Finding, HostRecord,
     hardware::{Installed, Standing},
 };
-use rules::{UpdatePhase, UploadStatus};
-
-/// The states in which the shipped rules wait after a failed update of a host, and of a DPU's image.
-const FAILED: [&str; 2] = ["HostReprovision/FailedFirmwareUpgrade", "DPUReprovision/InstallDpuOs/InstallationError"];
+use rules::{Purpose, RuleSet, UpdatePhase, UploadStatus};
 
 const MAX_REACHED: usize = 16;
 
@@ -31,10 +28,10 @@ pub(crate) fn after_survey(standing: &mut Standing, installed: Vec<Installed>) {
 }
 
 /// Takes in a host's state.
-pub(crate) fn follow(standing: &mut Standing, record: &HostRecord) {
+pub(crate) fn follow(standing: &mut Standing, record: &HostRecord, rules: &RuleSet) {
     let is_begun = |one: &&Installed| {
-        let top = if one.of_dpu { "DPUReprovision" } else { "HostReprovision" };
-        record.life.state.as_str().split('/').any(|part| part == top)
+        let update = if one.of_dpu { Purpose::DpuUpdate } else { Purpose::HostUpdate };
+        rules.is_for(update, &record.life.state)
     };
     let begun: Vec<_> = standing.outdated().filter(is_begun).map(Installed::update).collect();
     let has_failed = |found: Option<&Finding>, word: &str| {
@@ -46,7 +43,7 @@ pub(crate) fn follow(standing: &mut Standing, record: &HostRecord) {
         has_failed(record.finding(&record.host.id, rules::Firmware::upload), UploadStatus::Failed.as_str())
             || record.dpus.iter().any(of_dpu);
     standing.tried.extend(begun);
-    if is_refused || FAILED.contains(&record.life.state.as_str()) || record.life.failure.is_some() {
+    if is_refused || rules.is_for(Purpose::FailedUpdate, &record.life.state) || record.life.failure.is_some() {
         standing.failed.extend(standing.tried.iter().cloned());
     }
 }

@@ -9,7 +9,8 @@
 //! **Steps.** The first objection is the one that operators see.
 //!
 //! 1. A change of records alone, and a deletion that an operator has forced, are always permitted.
-//! 2. `database`: the host may have an unknown tenant. This comes first, because all later steps trust the database.
+//! 2. `database`: a finding cannot be read, or the host may have an unknown tenant. This comes first, because all
+//!    later steps trust the database.
 //! 3. `tenant`: the intent takes data or the host from a tenant, and nobody has asked for that.
 //! 4. `wipe`: the intent gives a tenant a host whose disks are not wiped.
 //! 5. `budget`: the intent interrupts a tenant unasked, and such interruptions have been stopped.
@@ -29,7 +30,8 @@ use super::{
     intent::{Effect, Intent},
     pass::OperatorPass,
     tenancy::{
-        Consent, consent, instance_request, is_handed_over, is_undisturbed, unreleased_instance, was_being_handed_over,
+        Consent, consent, instance_request, is_declared_in_use, is_handed_over, is_undisturbed, unreleased_instance,
+        was_being_handed_over,
     },
     unknown_tenant::{has_reported_since, unknown_tenant_risk},
 };
@@ -64,6 +66,8 @@ pub(crate) struct Circumstances {
     is_unwiped: bool,
     /// The instance's configuration or a request has an installation due.
     is_installation_due: bool,
+    /// The pack declares that a tenant uses a host in this state.
+    is_declared_in_use: bool,
 }
 
 /// The time after a start of the controller in which DPUs can contradict the database.
@@ -89,6 +93,7 @@ impl Circumstances {
             // Without `boots` lines, the boot service has no image to wipe a new host with.
             is_unwiped: host.cleaning_due || (host.is_new && site.boot_service && rules.declares_boots()),
             is_installation_due: instance.install_pending || instance.custom_ipxe_requested,
+            is_declared_in_use: is_declared_in_use(rules, snapshot),
         }
     }
 
@@ -131,6 +136,9 @@ pub(crate) fn check(record: &HostRecord, intent: &Intent, circumstances: &Circum
     let is_forced_deletion = intent.effect == Effect::Deletes && record.request(RequestKind::ForceDelete).is_some();
     if intent.effect == Effect::Records || is_forced_deletion {
         return Ok(Permitted::Freely);
+    }
+    if let Some(hold) = Hold::for_unreadable_finding(record) {
+        return Err(Refusal::Held(hold));
     }
     let held = |cause| Err(Refusal::Held(Hold { action: intent.name, cause }));
     if let Some(cause) = unknown_tenant_risk(record, circumstances.undeclared_since) {
@@ -176,7 +184,9 @@ fn harms_tenant_unasked(record: &HostRecord, intent: &Intent, circumstances: &Ci
         Effect::Destroys(Work::Release) => is_handed_over(record),
         Effect::Destroys(Work::DpuInstallation) => is_handed_over(record) && consent(record) < Consent::DpuInstallation,
         Effect::BootsInstaller => is_handed_over(record) && !circumstances.is_installation_due,
-        Effect::Destroys(Work::Setup) | Effect::BootsDiscovery => is_undisturbed(record),
+        Effect::Destroys(Work::Setup) | Effect::BootsDiscovery => {
+            is_undisturbed(record, circumstances.is_declared_in_use)
+        }
         Effect::Records | Effect::Changes | Effect::HandsOver | Effect::Interrupts => false,
     }
 }
@@ -196,8 +206,8 @@ fn interrupts_unasked(record: &HostRecord, intent: &Intent, circumstances: &Circ
     if is_interruption_loop(record, intent, circumstances.now) {
         return true;
     }
-    let may_be_in_use =
-        is_undisturbed(record) || circumstances.restored_at.is_some_and(|at| was_being_handed_over(record, at));
+    let may_be_in_use = is_undisturbed(record, circumstances.is_declared_in_use)
+        || circumstances.restored_at.is_some_and(|at| was_being_handed_over(record, at));
     if !may_be_in_use {
         return false;
     }

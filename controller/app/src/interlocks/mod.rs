@@ -21,6 +21,7 @@
 //! intent           what the rules want to do, by its effect on a tenant
 //! unknown_tenant   whether a host may have a tenant that the database does not know
 //! hold             why a host is held, in words and as it is stored
+//! unreadable       stored findings that cannot be read, and what may replace them
 //! tenancy          whether a tenant uses the host, and what has been agreed to
 //! ```
 
@@ -30,11 +31,13 @@ mod intent;
 mod pass;
 mod tenancy;
 mod unknown_tenant;
+mod unreadable;
 
 pub(crate) use check::{Circumstances, Permitted, Refusal, check, tenant_hold};
 pub(crate) use hold::{Cause, Hold};
 pub use hold::{Held, Interlock};
 pub(crate) use intent::{Effect, Intent};
 pub(crate) use pass::OperatorPass;
-pub(crate) use tenancy::{Tenancy, is_handed_over, is_undisturbed};
+pub(crate) use tenancy::{Tenancy, is_declared_in_use, is_handed_over, is_undisturbed};
 pub(crate) use unknown_tenant::{has_reported_since, is_doubt_settled, unknown_tenant_risk};
+pub(crate) use unreadable::{Repair, Unreadable};

@@ -14,13 +14,12 @@
 //! 3. The consent falls when the request has ended and the rules show the host as in use again.
 //! 4. The tenancy names its instance, so it means nothing once that instance is gone.
 
-use fleet::{Finding, FindingId, HostRecord, Instance, InstanceId, Request, RequestKind};
-use rules::{BootTarget, RuleSet, Snapshot, StatePath, TenantState};
+use fleet::{
+    Finding, FindingId, HostRecord, Instance, InstanceId, Request, RequestKind, TypedFinding, UnreadableFinding,
+};
+use rules::{BootTarget, Purpose, RuleSet, Snapshot, StatePath, TenantState};
 use serde::{Deserialize, Serialize};
 use types::Timestamp;
-
-/// The state of a tenant's host in all shipped packs. It counts whatever a pack says that the host boots or shows.
-const TENANT_STATE: &str = "Assigned/Ready";
 
 /// What requests have agreed to, until the tenant has the host back. Each level includes the levels before it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -44,12 +43,30 @@ pub(crate) struct Tenancy {
 }
 
 impl Tenancy {
+    /// The finding that stores the tenancy.
+    pub(crate) const FINDING: TypedFinding<Self> = TypedFinding::text(FindingId::TENANCY);
+
     /// Returns the stored tenancy of the host's present instance. A tenancy of a former instance is ignored.
-    pub(crate) fn for_host(record: &HostRecord) -> Option<Self> {
+    pub(crate) fn for_host(record: &HostRecord) -> Result<Option<Self>, UnreadableFinding> {
+        let Some(instance) = &record.instance else { return Ok(None) };
+        let stored = Self::FINDING.read(record)?.map(|found| found.value);
+        Ok(stored.filter(|tenancy| tenancy.instance == instance.id))
+    }
+
+    /// True if the host's instance has a stored tenancy, or one that cannot be read.
+    pub(crate) fn may_exist(record: &HostRecord) -> bool {
+        Self::for_host(record) != Ok(None)
+    }
+
+    /// Returns the tenancy that replaces an unreadable one from `stored_at`: the tenant uses the host, and has agreed to
+    /// nothing. Returns `None` if the unreadable one was a former instance's. A tenancy would then let the present
+    /// instance past the interlock `wipe`.
+    pub(crate) fn assumed(record: &HostRecord, stored_at: Timestamp) -> Option<Self> {
         let instance = record.instance.as_ref()?;
-        let stored = record.finding(&record.host.id, FindingId::TENANCY)?.value.as_str()?;
-        let stored: Self = serde_json::from_str(stored).ok()?;
-        (stored.instance == instance.id).then_some(stored)
+        if stored_at < instance.created_at && record.host.use_admin_network {
+            return None;
+        }
+        Some(Self { instance: instance.id, state: record.life.state.clone(), consent: Consent::Nothing })
     }
 
     /// Returns the tenancy to store before the host is decided, or `None` if nothing has changed. A snapshot is costly,
@@ -58,7 +75,9 @@ impl Tenancy {
         let instance = unreleased_instance(record)?;
         let consent = consent_of_open_requests(record);
         let is_in_use = || is_shown_in_use(record, rules, &snapshot());
-        let Some(stored) = Self::for_host(record) else {
+        // Only an operator has an unreadable tenancy replaced.
+        let Ok(stored) = Self::for_host(record) else { return None };
+        let Some(stored) = stored else {
             if is_on_tenant_network(record) && is_in_use() {
                 return Some(Self { instance: instance.id, state: record.life.state.clone(), consent });
             }
@@ -71,6 +90,15 @@ impl Tenancy {
         None
     }
 
+    /// Returns the state that `sitectl interlock return` leads to: that in which the tenant got the host, or the state for
+    /// `in_use` if the rules have renamed it since.
+    pub(crate) fn return_state(&self, rules: &RuleSet) -> StatePath {
+        if rules.has_state(&self.state) {
+            return self.state.clone();
+        }
+        rules.first_state_for(Purpose::InUse).unwrap_or(&self.state).clone()
+    }
+
     /// Returns the tenancy after an operator has given the host back to its tenant, which ends all consent.
     pub(crate) fn returned(self) -> Self {
         Self { consent: Consent::Nothing, ..self }
@@ -78,7 +106,7 @@ impl Tenancy {
 
     /// Returns the stored form: JSON text, which is the smallest form in the cache.
     pub(crate) fn finding(&self, now: Timestamp) -> Finding {
-        Finding::new(FindingId::TENANCY, serde_json::to_string(self).ok(), now)
+        Self::FINDING.finding(self, now)
     }
 }
 
@@ -93,8 +121,11 @@ pub(crate) fn is_handed_over(record: &HostRecord) -> bool {
 }
 
 /// True if the tenant's system runs on the host, and no request has taken the host away.
-pub(crate) fn is_undisturbed(record: &HostRecord) -> bool {
-    unreleased_instance(record).is_some() && has_been_in_use(record) && consent(record) == Consent::Nothing
+/// The caller passes the answer of [`is_declared_in_use`].
+pub(crate) fn is_undisturbed(record: &HostRecord, is_declared_in_use: bool) -> bool {
+    unreleased_instance(record).is_some()
+        && (is_declared_in_use || has_been_in_use(record))
+        && consent(record) == Consent::Nothing
 }
 
 /// True if a backup that was restored at this time had the host on its way to its tenant. The last step of that changes
@@ -109,7 +140,10 @@ pub(super) fn was_being_handed_over(record: &HostRecord, restored_at: Timestamp)
 
 /// Returns what is agreed to now: by an open request, or by an ended one whose work still goes on.
 pub(super) fn consent(record: &HostRecord) -> Consent {
-    let remembered = Tenancy::for_host(record).map_or(Consent::Nothing, |tenancy| tenancy.consent);
+    let remembered = match Tenancy::for_host(record) {
+        Ok(Some(tenancy)) => tenancy.consent,
+        Ok(None) | Err(_) => Consent::Nothing,
+    };
     consent_of_open_requests(record).max(remembered)
 }
 
@@ -121,7 +155,19 @@ pub(super) fn instance_request(record: &HostRecord, kind: RequestKind) -> Option
 
 /// True if a tenancy is stored, or the host is plainly in use and the reconciler has yet to store that.
 fn has_been_in_use(record: &HostRecord) -> bool {
-    Tenancy::for_host(record).is_some() || (is_on_tenant_network(record) && record.life.state.as_str() == TENANT_STATE)
+    Tenancy::may_exist(record) || (is_on_tenant_network(record) && is_in_default_state_of_use(record))
+}
+
+/// True if the host's state has the name under which the shipped packs give a host to its tenant. That name counts
+/// whatever a pack declares, so a declaration can only add protection.
+fn is_in_default_state_of_use(record: &HostRecord) -> bool {
+    Purpose::InUse.is_default_of(record.life.state.as_str())
+}
+
+/// True if the host's state has the purpose `in_use`, and the host has left the admin network. Without the second
+/// condition, a wrong declaration could make a host count as handed over before the interlock `wipe` has judged it.
+pub(crate) fn is_declared_in_use(rules: &RuleSet, snapshot: &Snapshot) -> bool {
+    !snapshot.host.use_admin_network && rules.is_for(Purpose::InUse, &snapshot.state.path)
 }
 
 /// A host without DPUs has no network to switch, so it always counts as on its tenant's network.
@@ -133,7 +179,8 @@ fn is_on_tenant_network(record: &HostRecord) -> bool {
 /// enough, so one wrong line in the rules cannot hide a tenant.
 fn is_shown_in_use(record: &HostRecord, rules: &RuleSet, snapshot: &Snapshot) -> bool {
     record.life.failure.is_none()
-        && (record.life.state.as_str() == TENANT_STATE
+        && (is_in_default_state_of_use(record)
+            || is_declared_in_use(rules, snapshot)
             || rules.boots(snapshot).is_some_and(|choice| choice.target != BootTarget::Discovery)
             || matches!(rules.tenant_sees(snapshot).0, TenantState::Ready | TenantState::Repairing))
 }

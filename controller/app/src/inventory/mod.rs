@@ -12,7 +12,7 @@ use std::sync::Arc;
 
 use fleet::{DpuNumbers, HostRecord, NewHost, SiteCache, network::SiteNetwork};
 use proto::MachineId;
-use rules::RuleSet;
+use rules::{Purposes, RuleSet};
 use store::{Added, Author, Store, StoreError};
 use tracing::info;
 use types::Timestamp;
@@ -95,7 +95,24 @@ pub async fn add_hosts_under(
     now: Timestamp,
 ) -> Result<AddedHosts, StoreError> {
     let changes = ChangeContext::new(store, author);
-    add_hosts_in(changes, changes.begin_alone().await?, rules, site, hosts, now).await
+    add_hosts_in(changes, changes.begin_alone().await?, rules, &Purposes::default(), site, hosts, now).await
+}
+
+/// [`add_hosts`] under a pack with these purposes, on behalf of an author. The other two functions go by the default
+/// purposes: they take a host that starts in a renamed free state as new, so that it is wiped.
+///
+/// # Errors
+/// As for [`add_hosts`].
+pub async fn add_hosts_with(
+    purposes: &Purposes,
+    author: Option<&Author>,
+    store: &Store,
+    site: Option<&SiteNetwork>,
+    hosts: &[NewHost],
+    now: Timestamp,
+) -> Result<AddedHosts, StoreError> {
+    let changes = ChangeContext::new(store, author);
+    add_hosts_in(changes, changes.begin_alone().await?, None, purposes, site, hosts, now).await
 }
 
 /// [`add_hosts_under`], with one change for each batch. The caller begins the first, with `begin_alone`.
@@ -103,6 +120,7 @@ pub(crate) async fn add_hosts_in<'a>(
     changes: ChangeContext<'a, '_>,
     (mut tx, site_before): (Change<'a>, Arc<SiteCache>),
     rules: Option<RulesOf<'_>>,
+    purposes: &Purposes,
     site: Option<&SiteNetwork>,
     hosts: &[NewHost],
     now: Timestamp,
@@ -125,7 +143,7 @@ pub(crate) async fn add_hosts_in<'a>(
                 if let Some(record) = site_before.host(&host.id) {
                     note_description(&mut tx, &record, host, now).await?;
                 }
-                counts.count(tx.add_host(host, now).await.map_err(|error| known.explain(host, error))?);
+                counts.count(tx.add_host_with(purposes, host, now).await.map_err(|error| known.explain(host, error))?);
             }
         }
     }
@@ -143,7 +161,7 @@ pub(crate) async fn add_hosts_in<'a>(
             info!(added = place * BATCH_SIZE, of = new.len(), "hosts are being added");
             tx = changes.begin().await?;
         }
-        tx.add_new_hosts(batch, now).await?;
+        tx.add_new_hosts_with(purposes, batch, now).await?;
         tx.describe(if place == 0 { described(batch.len() + returned, updated) } else { described(batch.len(), 0) });
         if let Some(site) = site {
             give_dpu_addresses(&mut tx, site, &dpus_of(batch), now).await?;

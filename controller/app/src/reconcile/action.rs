@@ -73,7 +73,7 @@ impl ActionRunner<'_> {
         let number = journal.begin(&progress).await?;
         let Err(failure) = self.limited(spec, remote.run(target, action, &mut progress)).await else {
             self.context.counters.count(ReconcileEvent::ActionDone);
-            self.context.counters.count_restart(self.record, action);
+            self.context.counters.count_restart(self.record, &self.context.rules.of(self.record), action);
             journal.done(number, &progress).await?;
             return Ok(());
         };

@@ -16,7 +16,7 @@ use super::preconditions::Preconditions;
 use crate::{
     act::{self, ActionError, ActionSpec, Kind, Step},
     interlocks::OperatorPass,
-    rule_packs::{ActiveRules, FREE_STATE},
+    rule_packs::ActiveRules,
 };
 
 /// A move to be committed.
@@ -31,6 +31,8 @@ pub(super) struct Move<'a> {
     pub(super) snapshot: String,
     /// The site has the boot service, so a new host stays new until it is wiped.
     pub(super) wipes_new_hosts: bool,
+    /// The new state is one in which hosts wait for tenants.
+    pub(super) enters_free_state: bool,
 }
 
 impl Move<'_> {
@@ -77,7 +79,7 @@ impl Move<'_> {
     /// Whether a new host becomes ready without a wipe. A boot service that the site turns on later leaves it alone.
     fn ends_first_setup(&self, transition: &Transition) -> bool {
         !self.wipes_new_hosts
-            && transition.to.as_str() == FREE_STATE
+            && self.enters_free_state
             && transition.failure.is_none()
             && self.record.finding(&self.record.host.id, rules::Host::is_new).is_some()
     }

@@ -30,7 +30,7 @@ impl Context {
     pub(super) fn snapshot(&self, record: &HostRecord) -> Snapshot {
         let mut snapshot = facts::snapshot(record, &self.settings.site, Timestamp::now());
         // A request that arrives during an evaluation has not been admitted yet.
-        snapshot.requests.update_queued |= lacks_slot(record);
+        snapshot.requests.update_queued |= lacks_slot(record, &self.rules);
         snapshot
     }
 

@@ -4,8 +4,8 @@ use std::{sync::Arc, time::Duration};
 
 use fleet::{HostRecord, LifecycleState};
 use rules::{
-    Action, ArmResult, ArmTrace, Decision, Delete, DpuStep, FailureChange, Fallback, FaultKind, Go, OnFailure, RuleSet,
-    Snapshot, Wait,
+    Action, ArmResult, ArmTrace, Decision, Delete, DpuStep, FailureChange, Fallback, FaultKind, Go, OnFailure, Purpose,
+    RuleSet, Snapshot, Wait,
 };
 use store::StoreError;
 use tracing::{error, info, warn};
@@ -204,12 +204,13 @@ impl Evaluation<'_> {
             active: &self.context.rules,
             snapshot: facts::compact(self.snapshot),
             wipes_new_hosts: self.snapshot.site.boot_service,
+            enters_free_state: self.rules.is_for(Purpose::Free, &go.to),
         };
         match movement.commit(&self.context.store, &all_actions(&go.actions, &go.dpus)).await {
             Ok(()) => {
                 self.log(|| movement.snapshot);
                 self.context.counters.count(ReconcileEvent::Transition);
-                self.context.counters.count_move(self.record, &go.to);
+                self.context.counters.count_move(self.record, self.rules, &go.to);
                 info!(host = %self.record.host.name, from = %self.record.life.state, to = %go.to, "host moved");
                 Ok(Evaluated::Moved)
             }
@@ -341,7 +342,7 @@ impl Evaluation<'_> {
 
     fn with_bmc_messages(&self, reason: &str) -> Arc<str> {
         let reason = facts::with_bmc_messages(self.record, reason, self.depends_on_bmcs);
-        facts::with_hardware_faults(self.record, self.snapshot, reason)
+        facts::with_hardware_faults(self.record, self.rules, self.snapshot, reason)
     }
 
     /// The arm that decided, with its position in the pack and the facts from BMCs that it read; for a failure, all facts that it read.

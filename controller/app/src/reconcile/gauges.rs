@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use fleet::HostRecord;
-use rules::{RuleSet, Snapshot, StatePath};
+use rules::{Purpose, RuleSet, Snapshot, StatePath};
 use types::Timestamp;
 
 use crate::{
@@ -15,9 +15,6 @@ use crate::{
         trouble::{Conditions, Trouble},
     },
 };
-
-/// Alerts of this classification ask that nobody be paged about their host.
-const SUPPRESS: &str = "SuppressExternalAlerting";
 
 /// The source of the alert about a discovery image that does not report. The rules raise it without anybody asking,
 /// e.g. when a host loses power, so it suppresses only itself.
@@ -42,12 +39,14 @@ impl Observed {
         if conditions == Conditions::default() {
             return None;
         }
-        let suppresses = |alert: &types::HealthAlert| alert.classifications.iter().any(|class| class == SUPPRESS);
+        let suppresses = |alert: &types::HealthAlert| {
+            alert.classifications.iter().any(|class| rules.purposes().includes(Purpose::NoPaging, class))
+        };
         let reports = record.health.values().flatten().chain(&record.rack_health).map(|applied| &applied.report);
         Some(Self {
             state: record.life.state.clone(),
             conditions,
-            is_suppressed: is_stopped(record)
+            is_suppressed: is_stopped(record, rules)
                 || reports
                     .filter(|report| report.source != IMAGE_SOURCE)
                     .flat_map(|report| &report.alerts)

@@ -8,19 +8,20 @@
 //!
 //! **Steps** in one evaluation of a host:
 //!
-//! 1. [`return_to_tenant`] carries out `sitectl interlock return`.
-//! 2. [`update_findings`] stores the tenancy, before the rules can move the host.
-//! 3. The rules decide, and [`intents`] lists what the decision would do.
-//! 4. [`permit_all`] checks the intents, reads the BMCs whose identity is due, checks again, and counts an interruption.
+//! 1. [`hold_if_unreadable`] ends the evaluation of a host with an unreadable finding.
+//! 2. [`return_to_tenant`] carries out `sitectl interlock return`.
+//! 3. [`update_findings`] stores the tenancy, before the rules can move the host.
+//! 4. The rules decide, and [`intents`] lists what the decision would do.
+//! 5. [`permit_all`] checks the intents, reads the BMCs whose identity is due, checks again, and counts an interruption.
 
-use fleet::{FindingId, HostRecord, Outcome, OutcomeKind, Transition};
+use fleet::{FindingId, HostRecord, Outcome, OutcomeKind, RequestKind, Transition};
 use proto::MachineId;
 use rules::{Action, Decision, DpuStep, RuleSet, Snapshot};
 use store::{Author, Store, StoreError};
 use tracing::{error, warn};
 use types::Timestamp;
 
-use super::{context::Context, permits::Permit, schedule::Evaluated};
+use super::{commit, context::Context, counters::ReconcileEvent, permits::Permit, schedule::Evaluated};
 use crate::{
     act::{self, Journal, Kind, PriorRun, Step},
     bmc_identity,
@@ -201,6 +202,24 @@ pub(super) async fn update_findings(
     Ok(true)
 }
 
+/// Stores the hold on a host with an unreadable finding, and returns true if the rules must not decide the host: their
+/// facts would be wrong. They still decide a forced deletion, and [`check`] then holds everything else.
+pub(super) async fn hold_if_unreadable(context: &Context, record: &HostRecord) -> Result<bool, StoreError> {
+    if record.request(RequestKind::ForceDelete).is_some() {
+        return Ok(false);
+    }
+    let Some(hold) = Hold::for_unreadable_finding(record) else { return Ok(false) };
+    context.counters.count(ReconcileEvent::Error);
+    let reason = hold.describe(record);
+    if let Some(held) = commit::failing(&record.life, &reason, &hold.gate(), Timestamp::now()) {
+        error!(host = %record.host.name, state = %record.life.state, reason, "host stays with an error");
+        let mut tx = context.store.write().await?;
+        tx.store_stay(&record.host.id, &held).await?;
+        tx.commit().await?;
+    }
+    Ok(true)
+}
+
 /// Moves the host back to the state in which its tenant had it, if an operator has asked for that.
 pub(super) async fn return_to_tenant(
     context: &Context,
@@ -215,14 +234,15 @@ pub(super) async fn return_to_tenant(
     let now = Timestamp::now().max(Timestamp::from_micros(state_version.micros().saturating_add(1)));
     let mut tx = context.store.write().await?;
     tx.remove_finding(host, FindingId::RETURN).await?;
-    let tenancy = Tenancy::for_host(record).filter(|tenancy| rules.has_state(&tenancy.state));
+    let tenancy =
+        Tenancy::for_host(record).ok().flatten().filter(|tenancy| rules.has_state(&tenancy.return_state(rules)));
     let Some(tenancy) = tenancy else {
         tx.commit().await?;
         return Ok(None);
     };
     let reason = "an operator has returned it to its tenant".to_owned();
     let transition = Transition {
-        to: tenancy.state.clone(),
+        to: tenancy.return_state(rules),
         outcome: Outcome { kind: OutcomeKind::Go, reason, at: now, ..Outcome::default() },
         pack_hash: rules.hash().to_owned(),
         ..Transition::default()

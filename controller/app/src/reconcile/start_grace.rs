@@ -29,9 +29,9 @@ impl StartGrace {
         *self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// How long a decision is deferred, if it records a `HeartbeatTimeout` within the grace period.
+    /// How long a decision is deferred, if it records a silence within the grace period.
     pub(super) fn defers(&self, decision: &Decision, rules: &RuleSet, now: Timestamp) -> Option<Duration> {
-        if silence_classifications(decision).is_empty() {
+        if silence_classifications(decision, rules).is_empty() {
             return None;
         }
         let began = self.began()?;

@@ -10,6 +10,8 @@ use proto::MachineId;
 use rules::RuleSet;
 use store::{DirtyHosts, Store, StoreError};
 
+use crate::rule_packs::ActiveRules;
+
 /// The rules' limit, and the fact by which a state waits for it.
 const LIMIT: &str = "max_concurrent_updates";
 const FACT: &str = "requests.update_queued";
@@ -32,10 +34,10 @@ impl UpdateSlots {
         store: &Store,
         record: &HostRecord,
         rules: &RuleSet,
-        active: &RuleSet,
+        active: &ActiveRules,
     ) -> Result<bool, StoreError> {
         let host = &record.host.id;
-        if !lacks_slot(record) || !rules.state_reads(&record.life.state, FACT) {
+        if !lacks_slot(record, active) || !rules.state_reads(&record.life.state, FACT) {
             self.forget(host);
             return Ok(false);
         }
@@ -61,7 +63,7 @@ impl UpdateSlots {
     }
 
     /// Has queued hosts evaluated while there are free slots. Whatever frees one is followed by an evaluation.
-    pub(super) async fn wake(&self, store: &Store, dirty: &DirtyHosts, active: &RuleSet) -> Result<(), StoreError> {
+    pub(super) async fn wake(&self, store: &Store, dirty: &DirtyHosts, active: &ActiveRules) -> Result<(), StoreError> {
         if self.queue().is_empty() {
             return Ok(());
         }
@@ -83,13 +85,15 @@ impl UpdateSlots {
 }
 
 /// Whether a host has an update that is due, and no slot for it.
-pub(super) fn lacks_slot(record: &HostRecord) -> bool {
-    record.due_updates().next().is_some() && !record.holds_update_slot()
+pub(super) fn lacks_slot(record: &HostRecord, active: &ActiveRules) -> bool {
+    record.due_updates().next().is_some() && !record.holds_update_slot_with(active.of(record).purposes())
 }
 
 /// The limit is that of the active rules, also for the hosts of a canary. Rules without one have no limit.
-async fn free_slots(store: &Store, active: &RuleSet) -> Result<u64, StoreError> {
-    let limit = active.limits().find(|(name, _)| *name == LIMIT);
+async fn free_slots(store: &Store, active: &ActiveRules) -> Result<u64, StoreError> {
+    let rules = active.current();
+    let limit = rules.limits().find(|(name, _)| *name == LIMIT);
     let limit = limit.map_or(u64::MAX, |(_, limit)| u64::try_from(limit).unwrap_or_default());
-    Ok(limit.saturating_sub(store.cached().await?.hosts_updating()))
+    let cache = store.cached().await?;
+    Ok(limit.saturating_sub(active.hosts_updating(&cache)))
 }

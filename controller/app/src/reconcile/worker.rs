@@ -68,7 +68,7 @@ impl Worker {
     pub(super) async fn evaluate(&self, host: &MachineId, permit: &Permit) -> Result<Outcome, StoreError> {
         let outcome = self.evaluate_host(host, permit).await?;
         let Context { store, dirty, rules, .. } = &self.context;
-        self.update_slots.wake(store, dirty, &rules.current()).await?;
+        self.update_slots.wake(store, dirty, rules).await?;
         Ok(outcome)
     }
 
@@ -78,13 +78,18 @@ impl Worker {
         if record.life.state.as_str().is_empty() {
             return Ok(upkeep::enter_initial_state(&self.context, &record, &rules).await?.into());
         }
+        if Box::pin(interlocking::hold_if_unreadable(&self.context, &record)).await? {
+            self.last_decisions.remove(host);
+            self.update_gauges(&record, &rules, &self.context.snapshot(&record));
+            return Ok(Evaluated::Stays(Some(self.context.settings.sweep)).into());
+        }
         if let Some(returned) = Box::pin(interlocking::return_to_tenant(&self.context, &record, &rules)).await? {
             self.last_decisions.remove(host);
             return Ok(returned.into());
         }
         let store = &self.context.store;
         let has_noted = Box::pin(interlocking::update_findings(&self.context, &record, &rules)).await?;
-        if self.update_slots.admit(store, &record, &rules, &self.context.rules.current()).await? || has_noted {
+        if self.update_slots.admit(store, &record, &rules, &self.context.rules).await? || has_noted {
             let Some(admitted) = store.cached().await?.current(host) else { return Ok(self.forget(host)) };
             record = admitted;
         }

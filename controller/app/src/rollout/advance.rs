@@ -29,13 +29,13 @@ use super::{
     candidates::working_dpus,
     config::FleetConfig,
     fleet::FleetView,
-    reached::Reached,
     rollouts::{LockedView, RolloutError, Rollouts},
     stages::next_stage,
     stored::Phase,
     watch::{DpuCondition, Tally, WatchedDpu, blocking_alerts, judge_dpu},
 };
 use crate::{
+    findings::Reached,
     inventory::give_missing_addresses,
     network::{AdoptError, check_settings, note_adopted},
     status::power::is_stopped,
@@ -143,7 +143,7 @@ impl Rollouts {
                 }
                 let condition = judge_dpu(&record, dpu, &reached, target, &rules);
                 // A tenant who stops a server silences its DPUs. A failure that they reported before still counts.
-                if is_stopped(&record) && !matches!(condition, DpuCondition::Failed(_)) {
+                if is_stopped(&record, &rules) && !matches!(condition, DpuCondition::Failed(_)) {
                     continue;
                 }
                 watched.push(WatchedDpu {
@@ -192,7 +192,7 @@ impl Rollouts {
         cache: &SiteCache,
     ) -> Result<(), StoreError> {
         let records = cache.all();
-        let working_dpus = working_dpus(cache);
+        let working_dpus = working_dpus(cache, self.queries.rules());
         let candidates = self.candidates(view, target, cache, &records, &working_dpus).await;
         let hosts = next_stage(candidates, self.settings.first_hosts.into());
         if hosts.is_empty() {
@@ -264,6 +264,9 @@ impl Rollouts {
         let now = Timestamp::now();
         for record in hosts {
             let Some(version) = raise_network_version(tx, record, now).await? else { continue };
+            if Reached::is_unreadable(record) {
+                continue;
+            }
             let mut mark = Reached::new(target.number, version);
             if let Some(stage) = stage {
                 mark.stage = Some(stage.number);
@@ -275,7 +278,7 @@ impl Rollouts {
                     }
                 }
             }
-            tx.put_finding(&record.host.id, &mark.finding(now)).await?;
+            tx.put_finding(&record.host.id, &Reached::FINDING.finding(&mark, now)).await?;
         }
         Ok(())
     }
@@ -283,11 +286,12 @@ impl Rollouts {
     /// Gives all reached hosts the active configuration again, without stages and without waiting for their DPUs.
     async fn roll_back(&self, view: &mut FleetView, cache: &SiteCache) -> Result<(), StoreError> {
         let mut reached = cache.all();
-        reached.retain(|record| view.has_reached(record));
+        reached.retain(|record| view.has_reached(record) || Reached::is_unreadable(record));
         for batch in reached.chunks(HOSTS_PER_COMMIT) {
             let mut tx = self.begin_change(None).await?;
             for record in batch {
-                if raise_network_version(&mut tx, record, Timestamp::now()).await?.is_some() {
+                let version = raise_network_version(&mut tx, record, Timestamp::now()).await?;
+                if version.is_some() && !Reached::is_unreadable(record) {
                     tx.remove_finding(&record.host.id, FindingId::ROLLOUT).await?;
                 }
             }

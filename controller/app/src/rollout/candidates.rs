@@ -17,7 +17,7 @@ use super::{
     stages::Candidate,
     watch::blocking_alerts,
 };
-use crate::status::power::is_stopped;
+use crate::{findings::Reached, rule_packs::ActiveRules, status::power::is_stopped};
 
 /// A DPU counts as silent if its last report is this much older than the site's newest. The clock is not the measure,
 /// so an outage of the controller does not make all DPUs silent.
@@ -39,6 +39,9 @@ impl Rollouts {
         for record in records {
             consume_budget().await;
             let Some(primary) = record.dpus.first() else { continue };
+            if Reached::is_unreadable(record) {
+                continue;
+            }
             let reached = view.reached(record);
             let is_candidate = match &reached {
                 Some(reached) => reached.mark.stage.is_some(),
@@ -66,7 +69,7 @@ impl Rollouts {
 
 /// Returns the DPUs that can show what a change does: they report without an error, and are neither fenced nor in a
 /// stopped server.
-pub(super) fn working_dpus(cache: &SiteCache) -> HashSet<MachineId> {
+pub(super) fn working_dpus(cache: &SiteCache, rules: &ActiveRules) -> HashSet<MachineId> {
     let reports = cache.last_reports();
     let newest = reports.iter().map(|(_, reported_at, _)| *reported_at).max().unwrap_or_default();
     let mut working = HashSet::new();
@@ -74,7 +77,7 @@ pub(super) fn working_dpus(cache: &SiteCache) -> HashSet<MachineId> {
         let is_reporting = newest.since(reported_at) < SILENT_AFTER;
         let reports_no_error = record.observations.get(&dpu).is_some_and(|report| report.network_error.is_none());
         let is_fenced = record.numbers_of(&dpu).held.is_some();
-        if is_reporting && reports_no_error && !is_fenced && !is_stopped(&record) {
+        if is_reporting && reports_no_error && !is_fenced && !is_stopped(&record, &rules.of(&record)) {
             working.insert(dpu);
         }
     }

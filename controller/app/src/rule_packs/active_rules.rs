@@ -3,7 +3,7 @@
 use std::sync::{Arc, Mutex, PoisonError};
 
 use arc_swap::ArcSwap;
-use fleet::HostRecord;
+use fleet::{HostRecord, SiteCache};
 use rules::RuleSet;
 
 use super::{choice::PackChoice, last_offer::LastOffer};
@@ -50,6 +50,17 @@ impl ActiveRules {
     /// Whether the rules with this hash no longer decide the host, so that their decision has to be made again.
     pub(crate) fn replaced_since(&self, record: &HostRecord, hash: &str) -> bool {
         self.choice.load().of(record).hash() != hash
+    }
+
+    /// Returns how many hosts count against the limit for concurrent updates. A state counts if the active pack or that of
+    /// a canary has it for an update.
+    #[must_use]
+    pub fn hosts_updating(&self, cache: &SiteCache) -> u64 {
+        let choice = self.choice.load();
+        cache.hosts_updating_in(&|state| {
+            choice.active.purposes().is_update(state)
+                || choice.canary.as_ref().is_some_and(|canary| canary.rules.purposes().is_update(state))
+        })
     }
 
     /// Number of hosts of the running canary.

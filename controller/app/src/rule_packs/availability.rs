@@ -1,18 +1,13 @@
 //! Whether a host can be allocated: the one rule for allocations, the search for a free host, lists and metrics. Pure.
 
 use fleet::HostRecord;
-use rules::{Decision, Prevented, RuleSet, Snapshot};
+use rules::{Decision, Prevented, Purpose, RuleSet, Snapshot};
 use types::HealthAlert;
 
-use crate::status::dpu_health::silence_classifications;
+use crate::{interlocks::Unreadable, status::dpu_health::silence_classifications};
 
 /// Why a host that may still have data of its last tenant is refused.
 const UNCLEANED: &str = "it has not been cleaned since its last tenant";
-
-const PREVENTS: &str = "PreventAllocations";
-
-/// The state in which hosts wait for tenants.
-pub(crate) const FREE_STATE: &str = "Ready";
 
 /// Whether a tenant can get a host.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -21,7 +16,7 @@ pub enum Availability {
     Free,
     /// It is free, but kept from tenants.
     Unallocatable(Blocker),
-    /// It has an instance, or the rules accept none in its state; with the reason.
+    /// It has an instance or an unreadable finding, or the rules accept none in its state; with the reason.
     Busy(String),
 }
 
@@ -71,6 +66,11 @@ pub(super) fn availability(
     tenant: &str,
     allow_unhealthy: bool,
 ) -> Availability {
+    if host.instance.is_none()
+        && let Some(unreadable) = Unreadable::first(host)
+    {
+        return Availability::Busy(unreadable.describe());
+    }
     let blocker = blocker(rules, host, &snapshot, allow_unhealthy);
     match (by_decisions(rules, snapshot, tenant, allow_unhealthy), blocker) {
         (Availability::Free, Some(blocker)) => Availability::Unallocatable(blocker),
@@ -88,7 +88,7 @@ pub fn unallocatable(rules: &RuleSet, host: &HostRecord, snapshot: &Snapshot) ->
     }
     // Nearly all free hosts end here, after one decision. A host whose decisions fail needs both.
     if blocker(rules, host, snapshot, false).is_none()
-        && (!is_in_free_state(snapshot)
+        && (!is_in_free_state(rules, snapshot)
             || (host.life.outcome.kind != fleet::OutcomeKind::Error && starts_instance(rules, snapshot.clone())))
     {
         return None;
@@ -110,7 +110,7 @@ pub(super) fn obstacle(rules: &RuleSet, snapshot: &Snapshot) -> Option<String> {
     if let Some((alert, classification)) = rules.prevented_by(Prevented::Allocation, snapshot) {
         return Some(format!("alert {} has {classification}", alert.id));
     }
-    if let Some(alert) = unclean_port(snapshot) {
+    if let Some(alert) = unclean_port(rules, snapshot) {
         return Some(alert.message);
     }
     match by_decisions(rules, snapshot.clone(), "", false) {
@@ -125,8 +125,8 @@ fn starts_instance(rules: &RuleSet, mut snapshot: Snapshot) -> bool {
     matches!(rules.decision(&snapshot), Decision::Go(_))
 }
 
-fn is_in_free_state(snapshot: &Snapshot) -> bool {
-    snapshot.state.path.as_str() == FREE_STATE
+fn is_in_free_state(rules: &RuleSet, snapshot: &Snapshot) -> bool {
+    rules.is_for(Purpose::Free, &snapshot.state.path)
 }
 
 fn blocker(rules: &RuleSet, host: &HostRecord, snapshot: &Snapshot, allow_unhealthy: bool) -> Option<Blocker> {
@@ -135,17 +135,20 @@ fn blocker(rules: &RuleSet, host: &HostRecord, snapshot: &Snapshot, allow_unheal
     }
     let alert = if allow_unhealthy { None } else { rules.prevented_by(Prevented::Allocation, snapshot) };
     let alert = alert.map(|(alert, classification)| Blocker::Alert(Box::new(alert), classification.to_owned()));
-    let alert =
-        alert.or_else(|| unclean_port(snapshot).map(|alert| Blocker::Alert(Box::new(alert), PREVENTS.to_owned())));
+    let alert = alert.or_else(|| {
+        let alert = unclean_port(rules, snapshot)?;
+        Some(Blocker::Alert(Box::new(alert), rules.purposes().name_to_raise(Purpose::OutOfService).to_owned()))
+    });
     alert.or_else(|| host.lacks_primary_dpu().then_some(Blocker::NoPrimaryDpu))
 }
 
 /// An InfiniBand port that may be in a partition. This applies regardless of the rules, and of `allow_unhealthy`.
-fn unclean_port(snapshot: &Snapshot) -> Option<HealthAlert> {
+fn unclean_port(rules: &RuleSet, snapshot: &Snapshot) -> Option<HealthAlert> {
     let rules::Infiniband { surplus, unread, conflicts, .. } = &snapshot.infiniband;
     let port = surplus.iter().chain(unread).chain(conflicts).next()?;
     let message = format!("InfiniBand has not shown this port outside all partitions: {port}");
-    Some(HealthAlert { id: "IbCleanupPending".into(), message, ..HealthAlert::default() })
+    let id = rules.purposes().name_to_raise(Purpose::UncleanPort).to_owned();
+    Some(HealthAlert { id, message, ..HealthAlert::default() })
 }
 
 /// The decision for a host without an instance. An alert about silence can stay due for minutes after a start, and hides
@@ -156,7 +159,7 @@ fn decision_past_silence(rules: &RuleSet, snapshot: &mut Snapshot, allow_unhealt
     let hear_image: fn(&mut Snapshot) = |host| host.host.scout_seen_at = Some(host.now);
     let mut decision = rules.decision(snapshot);
     for hear in [hear_dpus, hear_image] {
-        let classes = silence_classifications(&decision);
+        let classes = silence_classifications(&decision, rules);
         if !classes.is_empty() && (allow_unhealthy || !classes.into_iter().any(prevents)) {
             hear(snapshot);
             decision = rules.decision(snapshot);
@@ -170,7 +173,8 @@ fn by_decisions(rules: &RuleSet, mut snapshot: Snapshot, tenant: &str, allow_unh
     if snapshot.instance.present {
         return Availability::Busy("it has an instance".to_owned());
     }
-    let (state, is_free) = (snapshot.state.path.clone(), is_in_free_state(&snapshot));
+    let state = snapshot.state.path.clone();
+    let is_free = is_in_free_state(rules, &snapshot);
     let refused = |is_idle: bool, reason: String| match is_free && is_idle {
         true => Availability::Unallocatable(Blocker::Rules(reason)),
         false => Availability::Busy(reason),

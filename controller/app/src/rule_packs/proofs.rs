@@ -27,17 +27,19 @@ pub struct Proofs {
     /// Those of its own invariants.
     pub own: Vec<Proof>,
     of_interlocks: Vec<Proof>,
+    missing_purposes: Vec<Diagnostic>,
 }
 
 impl Proofs {
     /// Decides them.
     #[must_use]
     pub fn of(rules: &RuleSet) -> Self {
+        let missing_purposes = rules.missing_purposes();
         if rules.declares_invariants() {
-            return Self { own: rules.prove(impact), of_interlocks: Vec::new() };
+            return Self { own: rules.prove(impact), of_interlocks: Vec::new(), missing_purposes };
         }
         let of_interlocks = SHIPPED.as_ref().map(|shipped| rules.prove_those_of(shipped, INTERLOCKS, impact));
-        Self { own: Vec::new(), of_interlocks: of_interlocks.unwrap_or_default() }
+        Self { own: Vec::new(), of_interlocks: of_interlocks.unwrap_or_default(), missing_purposes }
     }
 
     /// The same, unless it is the shipped pack, which this release's tests have proved.
@@ -73,7 +75,8 @@ impl Proofs {
         if diagnostics.is_empty() { Ok(()) } else { Err(LoadError { diagnostics, sources: rules.sources().clone() }) }
     }
 
-    /// What does not refuse the pack: invariants that are undecided, and what the interlocks would hold.
+    /// What does not refuse the pack: invariants that are undecided, what the interlocks would hold, and purposes that
+    /// nothing in the pack has.
     #[must_use]
     pub fn warnings(&self) -> Vec<Diagnostic> {
         let undecided = self.own.iter().filter_map(|proof| {
@@ -88,7 +91,7 @@ impl Proofs {
             message: format!("this can {}, and an interlock would hold it: \"{}\"", found.what, proof.never),
             hint: format!("the way there: {}", found.way.join(" → ")),
         });
-        undecided.chain(held).collect()
+        undecided.chain(held).chain(self.missing_purposes.iter().cloned()).collect()
     }
 }
 

@@ -5,7 +5,7 @@ use std::{collections::BTreeSet, sync::Arc};
 
 use fleet::{HELD_SOURCE, HostRecord, Request, RequestKind};
 use proto::site;
-use rules::{BootChoice, Decision, Prevented, RuleSet, Snapshot, TenantState};
+use rules::{BootChoice, Decision, Prevented, Purpose, RuleSet, Snapshot, TenantState};
 use types::{HealthReport, Timestamp};
 
 use super::{
@@ -50,6 +50,12 @@ impl RuleQueries {
         &self.rules
     }
 
+    /// Returns the rules that decide a host.
+    #[must_use]
+    pub fn rules_of(&self, host: &HostRecord) -> Arc<RuleSet> {
+        self.rules.of(host)
+    }
+
     /// What the rules see of a host.
     #[must_use]
     pub fn snapshot(&self, host: &HostRecord, now: Timestamp) -> Snapshot {
@@ -68,12 +74,15 @@ impl RuleQueries {
     }
 
     /// The classifications for the alert of a fenced DPU: those that keep its host from tenants and from counting as
-    /// ready, and the one that stops its moves. Gates read that one by name, so a pack has no declaration to find it by.
+    /// ready, and those that stop its moves.
     pub(crate) fn fencing_classifications(&self, host: &HostRecord) -> Vec<String> {
         let rules = self.rules.of(host);
         // Later ones name a cause, such as a leak.
         let all = rules.classifications_preventing(Prevented::Allocation).take(1);
-        let all = all.chain(rules.classifications_preventing(Prevented::Readiness)).chain(["PreventHostStateChanges"]);
+        let all = all.chain(rules.classifications_preventing(Prevented::Readiness));
+        let all = all.chain([rules.purposes().name_to_raise(Purpose::HoldsHost)]);
+        // While the pack has the default, its gates may read that, whatever it declares.
+        let all = all.chain(rules.classifications().filter(|name| Purpose::HoldsHost.is_default_of(name)));
         BTreeSet::from_iter(all).into_iter().map(str::to_owned).collect()
     }
 
@@ -205,7 +214,7 @@ impl RuleQueries {
 
 fn check_names(rules: &RuleSet, report: &HealthReport) -> Result<(), String> {
     let unknown = |what: &str, name: &str, known: Vec<&str>| {
-        let name: String = name.chars().take(80).collect();
+        let name = types::excerpt(name);
         Err(format!("the rules declare no {what} `{}`{}", name.escape_default(), types::did_you_mean(&name, &known)))
     };
     for alert in &report.alerts {

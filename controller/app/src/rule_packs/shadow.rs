@@ -78,7 +78,8 @@ pub(super) fn site_changes(now: &RuleSet, then: &RuleSet) -> Vec<String> {
         (UPDATE_LIMIT, updates(now), updates(then)),
     ];
     let changed = settings.into_iter().filter(|(_, before, after)| before != after);
-    changed.map(|(what, before, after)| format!("{what} changes from {before} to {after}")).collect()
+    let changed = changed.map(|(what, before, after)| format!("{what} changes from {before} to {after}"));
+    changed.chain(rules::purpose_changes(now, then).iter().map(ToString::to_string)).collect()
 }
 
 impl Shadow {
@@ -127,7 +128,7 @@ impl Shadow {
         }
         found.retain(|change| changes.iter().all(|known| known.aspect != change.aspect));
         changes.append(&mut found);
-        !silence_classifications(&before).is_empty()
+        !silence_classifications(&before, now).is_empty()
     }
 }
 

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use fleet::{ApplyMode, Dpu, HostRecord};
-use rules::{Argument, Decision, RuleSet};
+use rules::{Argument, Decision, Purpose, RuleSet};
 use types::Timestamp;
 
 use crate::facts::AGENT_SOURCE;
@@ -18,13 +18,15 @@ pub fn silence_limit(rules: &RuleSet) -> Duration {
     seconds.map_or(DEFAULT_SILENCE_LIMIT, Duration::from_secs)
 }
 
-/// The classifications of the `HeartbeatTimeout` alerts that a decision records, of DPUs or of a discovery image. An
+/// The classifications of the alerts about silence that a decision records, of DPUs or of a discovery image. An
 /// action without classifications removes its alert.
-pub(crate) fn silence_classifications(decision: &Decision) -> Vec<&str> {
+pub(crate) fn silence_classifications<'a>(decision: &'a Decision, rules: &RuleSet) -> Vec<&'a str> {
     let Decision::Wait(wait) = decision else { return Vec::new() };
     let actions = wait.actions.iter().chain(wait.dpus.iter().flat_map(|step| &step.actions));
     let classes = actions.filter_map(|action| match (action.args.get("probe")?, action.args.get("classifications")?) {
-        (Argument::Text(probe), Argument::Texts(classes)) if &**probe == "HeartbeatTimeout" => Some(classes.iter()),
+        (Argument::Text(probe), Argument::Texts(classes)) if rules.purposes().includes(Purpose::Silence, probe) => {
+            Some(classes.iter())
+        }
         _ => None,
     });
     classes.flatten().map(|class| &**class).collect()

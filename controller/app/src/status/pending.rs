@@ -2,6 +2,7 @@
 
 use fleet::{HostRecord, Request, RequestKind, UpdateSlot};
 use proto::site::PendingRequest;
+use rules::{Purpose, Purposes};
 use types::Timestamp;
 
 use crate::facts;
@@ -9,14 +10,20 @@ use crate::facts;
 /// How the facts begin by which a rotation of credentials is requested.
 const CREDENTIALS: &str = "credentials.";
 
-/// A host's requests, and the rotations of credentials that are due, each with what it waits for.
+/// [`pending_requests_with`] for a pack that declares no purposes.
 #[must_use]
 pub fn pending_requests(record: &HostRecord) -> Vec<PendingRequest> {
+    pending_requests_with(record, &Purposes::default())
+}
+
+/// A host's requests, and the rotations of credentials that are due, each with what it waits for.
+#[must_use]
+pub fn pending_requests_with(record: &HostRecord, purposes: &Purposes) -> Vec<PendingRequest> {
     let requests = record.requests.iter().map(|request| PendingRequest {
         kind: request.kind.to_string(),
         author: request.author.clone(),
         since: request.at.to_string(),
-        waits_for: waits_for(record, request),
+        waits_for: waits_for(record, purposes, request),
     });
     let findings = record.findings.get(&record.host.id).into_iter().flatten();
     let due = findings.filter(|found| found.name.starts_with(CREDENTIALS) && found.value == "due");
@@ -24,18 +31,19 @@ pub fn pending_requests(record: &HostRecord) -> Vec<PendingRequest> {
         kind: found.name.clone(),
         author: String::new(),
         since: found.at.to_string(),
-        waits_for: if record.instance.is_some() { RELEASE.to_owned() } else { its_turn(record, found.at) },
+        waits_for: if record.instance.is_some() { RELEASE.to_owned() } else { its_turn(record, purposes, found.at) },
     });
     requests.chain(rotations).collect()
 }
 
 const RELEASE: &str = "the release of the host's instance";
 
-fn waits_for(record: &HostRecord, request: &Request) -> String {
+fn waits_for(record: &HostRecord, purposes: &Purposes, request: &Request) -> String {
     use RequestKind::{
         BomValidation, BootConfiguration, Decommission, DpuReprovision, HostReprovision, MachineValidation, Maintenance,
     };
     let life = &record.life;
+    let is_for = |purpose| purposes.includes(purpose, life.state.as_str());
     match (request.kind, &record.instance) {
         (HostReprovision | DpuReprovision | Maintenance, Some(_)) if !request.is_approved() => {
             format!("{RELEASE}, or the same request with the argument `approved=true`")
@@ -44,35 +52,45 @@ fn waits_for(record: &HostRecord, request: &Request) -> String {
         (HostReprovision | DpuReprovision, _) if record.update_slot() == Some(UpdateSlot::Queued) => {
             "an update slot (the limit `max_concurrent_updates`)".to_owned()
         }
-        (Maintenance, None) if life.state.is_within("Failed") && request.at.micros() <= life.version.micros() => {
+        (Maintenance, None) if is_for(Purpose::Failed) && request.at.micros() <= life.version.micros() => {
             "an operator: the host has failed since, so request it again or withdraw it".to_owned()
         }
         // Rules read it in every state, whatever the host waits for.
-        (RequestKind::ForceDelete, _) if !life.state.is_within("ForceDeletion") => next_decision(record),
-        _ => its_turn(record, request.at),
+        (RequestKind::ForceDelete, _) if !is_for(Purpose::Deletion) => next_decision(record),
+        _ => its_turn(record, purposes, request.at),
     }
 }
 
 /// What a request of this time waits for. The reason for which a host was idle before it is no obstacle.
-fn its_turn(record: &HostRecord, requested: Timestamp) -> String {
-    let (state, outcome) = (record.life.state.as_str(), &record.life.outcome);
-    let is_idle = matches!(state, "Ready" | "Assigned/Ready")
+fn its_turn(record: &HostRecord, purposes: &Purposes, requested: Timestamp) -> String {
+    let state = record.life.state.as_str();
+    let outcome = &record.life.outcome;
+    let is_idle = (purposes.includes(Purpose::Free, state) || purposes.includes(Purpose::InUse, state))
         && outcome.kind != fleet::OutcomeKind::Error
         && outcome.gate.is_empty();
-    if is_idle && outcome.at <= requested { next_decision(record) } else { the_host(record) }
+    if is_idle && outcome.at <= requested { next_decision(record) } else { the_host(record, purposes) }
 }
 
 fn next_decision(record: &HostRecord) -> String {
     format!("the next evaluation of the rules (the host is in {})", record.life.state)
 }
 
-/// The reason for a wait, with the MACs that decommissioning waits for, if any, and how to confirm one.
+/// [`reason_with_macs`] for a pack that declares no purposes.
 #[must_use]
 pub fn with_pending_macs(record: &HostRecord, reason: &str) -> String {
-    let macs = match record.life.state.as_str() {
-        "Decommissioning/WaitingForOobDhcpAcknowledgement" => facts::pending_macs(record).0,
-        "Decommissioning/WaitingForBmcDhcpAcknowledgement" => facts::pending_macs(record).1,
-        _ => Vec::new(),
+    reason_with_macs(record, &Purposes::default(), reason)
+}
+
+/// The reason for a wait, with the MACs that decommissioning waits for, if any, and how to confirm one.
+#[must_use]
+pub fn reason_with_macs(record: &HostRecord, purposes: &Purposes, reason: &str) -> String {
+    let state = record.life.state.as_str();
+    let macs = if purposes.includes(Purpose::OobDhcpWait, state) {
+        facts::pending_macs(record).0
+    } else if purposes.includes(Purpose::BmcDhcpWait, state) {
+        facts::pending_macs(record).1
+    } else {
+        Vec::new()
     };
     let Some(first) = macs.first() else { return reason.to_owned() };
     format!(
@@ -83,10 +101,10 @@ pub fn with_pending_macs(record: &HostRecord, reason: &str) -> String {
     )
 }
 
-fn the_host(record: &HostRecord) -> String {
+fn the_host(record: &HostRecord, purposes: &Purposes) -> String {
     match record.life.outcome.kind {
         fleet::OutcomeKind::Wait | fleet::OutcomeKind::Error => {
-            let reason = with_pending_macs(record, &record.life.outcome.reason);
+            let reason = reason_with_macs(record, purposes, &record.life.outcome.reason);
             format!("the host, which is in {}: {reason}", record.life.state)
         }
         fleet::OutcomeKind::None | fleet::OutcomeKind::Go => format!("the host, which is in {}", record.life.state),

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use fleet::{Finding, HostRecord, RequestKind};
-use rules::{PowerRequest, PowerState, RuleSet};
+use rules::{PowerRequest, PowerState, Purpose, RuleSet};
 use types::Timestamp;
 
 use super::dpu_health::silent_dpus;
@@ -53,8 +53,8 @@ impl Power {
 }
 
 /// Whether a tenant's host was turned off at somebody's request, which silences its DPUs.
-pub(crate) fn is_stopped(record: &HostRecord) -> bool {
-    record.life.state.as_str() == "Assigned/Ready" && stop_command(record).is_some()
+pub(crate) fn is_stopped(record: &HostRecord, rules: &RuleSet) -> bool {
+    rules.is_for(Purpose::InUse, &record.life.state) && stop_command(record).is_some()
 }
 
 /// The last power command, if that was to turn the host off.

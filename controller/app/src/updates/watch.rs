@@ -8,9 +8,9 @@ use std::{
 
 use async_trait::async_trait;
 use bmc::BmcClient;
-use fleet::{Finding, FindingId, HostRecord, SiteCache, config::FirmwareUpdateSettings, hardware::Standing};
+use fleet::{FindingId, HostRecord, SiteCache, config::FirmwareUpdateSettings, hardware::Standing};
 use proto::MachineId;
-use rules::Prevented;
+use rules::{Prevented, Purpose, RuleSet};
 use sha2::{Digest as _, Sha256};
 use store::StoreError;
 use tokio::task::JoinHandle;
@@ -23,7 +23,7 @@ use super::{
 use crate::{
     bmc_identity,
     change::ChangeContext,
-    drivers::{Driver, Needs, PassError, Schedule},
+    driver::{Driver, Needs, PassError, Schedule},
     facts,
     firmware::{
         Catalogue, FirmwareUpdates,
@@ -127,15 +127,19 @@ impl UpdateWatch {
     }
 
     fn use_of(&self, record: &HostRecord, switches: &rules::Site) -> Use {
+        let rules = self.site.packs().rules().of(record);
+        let state = &record.life.state;
         let is_withheld = || {
             let snapshot = facts::snapshot(record, switches, Timestamp::now());
-            self.site.packs().rules().of(record).prevented_by(Prevented::Allocation, &snapshot).is_some()
+            rules.prevented_by(Prevented::Allocation, &snapshot).is_some()
         };
-        match (record.life.state.as_str(), &record.instance) {
-            _ if record.is_in_update_state() => Use::Updating,
-            ("Assigned/Ready", Some(instance)) if instance.deletion_requested_at.is_none() => Use::Rented,
-            ("Ready", None) if record.due_updates().next().is_some() => Use::Requested,
-            ("Ready", None) if !is_withheld() => Use::Free,
+        let is_free = rules.is_for(Purpose::Free, state);
+        let is_in_use = rules.is_for(Purpose::InUse, state);
+        match &record.instance {
+            _ if rules.purposes().is_update(state.as_str()) => Use::Updating,
+            Some(instance) if is_in_use && instance.deletion_requested_at.is_none() => Use::Rented,
+            None if is_free && record.due_updates().next().is_some() => Use::Requested,
+            None if is_free && !is_withheld() => Use::Free,
             _ => Use::Other,
         }
     }
@@ -167,12 +171,12 @@ impl UpdateWatch {
     async fn store(&self, changed: &[(&HostRecord, &Standing)]) -> Result<(), StoreError> {
         let mut tx = ChangeContext::new(self.site.store(), None).with_dirty(self.site.dirty()).begin().await?;
         for (record, standing) in changed {
-            let (id, text) = (&record.host.id, serde_json::to_string(standing).ok());
+            let id = &record.host.id;
             if tx.host(id).await?.is_none() {
                 continue;
             }
-            tx.put_finding(id, &Finding::new(FindingId::FIRMWARE_STANDING, text, Timestamp::now())).await?;
-            if standing.failed.is_empty() && record.finding(id, FindingId::FIRMWARE_EXCUSED).is_some() {
+            tx.put_finding(id, &Standing::FINDING.finding(standing, Timestamp::now())).await?;
+            if standing.failed.is_empty() && Standing::EXCUSED.of(record).is_some() {
                 tx.remove_finding(id, FindingId::FIRMWARE_EXCUSED).await?;
             }
         }
@@ -181,9 +185,9 @@ impl UpdateWatch {
 }
 
 /// Whether a host's BMCs are to be read. While it is on its way somewhere, only a changed catalogue is a reason.
-fn is_due(record: &HostRecord, standing: &Standing, digest: &str) -> bool {
+fn is_due(record: &HostRecord, rules: &RuleSet, standing: &Standing, digest: &str) -> bool {
     let (state, is_other) = (&record.life.state, standing.catalogue != digest);
-    if matches!(state.as_str(), "Ready" | "Assigned/Ready") {
+    if rules.is_for(Purpose::Free, state) || rules.is_for(Purpose::InUse, state) {
         let is_old = Timestamp::now().since(Timestamp::from_micros(standing.read_at)) > READ_AGAIN;
         return is_other || is_old || !standing.is_fresh(record);
     }
@@ -191,8 +195,8 @@ fn is_due(record: &HostRecord, standing: &Standing, digest: &str) -> bool {
     is_other
         && is_set_up
         && standing.tried.is_empty()
-        && !record.is_in_update_state()
-        && !state.is_within("Decommissioning")
+        && !rules.purposes().is_update(state.as_str())
+        && !rules.is_for(Purpose::Decommissioning, state)
 }
 
 #[async_trait]
@@ -210,15 +214,23 @@ impl Driver for UpdateWatch {
         if began < self.rests_until {
             return Ok(());
         }
-        let (records, digest) = (site.all(), self.digest(&catalogue));
+        let digest = self.digest(&catalogue);
         self.running.retain(|id, _| site.host(id).is_some());
         self.retries.retain(|id, _| site.host(id).is_some());
-        let before: Vec<_> = records.iter().map(|record| Standing::of(record).unwrap_or_default()).collect();
+        let mut records = Vec::new();
+        let mut before = Vec::new();
+        for record in site.all() {
+            // A host whose standing cannot be read is held. It gets no offer, and its standing is not replaced.
+            let Ok(standing) = Standing::FINDING.read_or_default(&record) else { continue };
+            records.push(record);
+            before.push(standing);
+        }
         let mut standings = before.clone();
         for (record, standing) in records.iter().zip(&mut standings) {
-            follow(standing, record);
+            let rules = self.site.packs().rules().of(record);
+            follow(standing, record, &rules);
             self.end_survey(record, standing).await;
-            if is_due(record, standing, &digest) {
+            if is_due(record, &rules, standing, &digest) {
                 self.begin_survey(&site, record, &catalogue, &digest);
             }
         }

@@ -12,6 +12,7 @@ use std::{
 
 use ahash::{HashMap, HashSet};
 use proto::MachineId;
+use rules::StatePath;
 use types::Timestamp;
 
 use super::{
@@ -21,7 +22,7 @@ use super::{
 };
 use crate::{
     ids::InstanceId,
-    records::{Dpu, Event, EventKind, HostRecord, MachineAddress},
+    records::{Dpu, Event, EventKind, HostRecord, MachineAddress, UpdateSlot},
     search::SearchKeys,
 };
 
@@ -39,6 +40,8 @@ pub(super) struct CachedHosts {
     pub with_work: HashSet<MachineId>,
     /// Hosts with a DPU that runs a version which the site never assigned.
     pub with_fenced_dpu: HashSet<MachineId>,
+    /// The state of each host that was granted an update slot.
+    with_update_slot: HashMap<MachineId, StatePath>,
     /// The host of each DPU's name and of each machine's address, by their hash, which takes less memory.
     unique: HashMap<u64, MachineId>,
     /// The IP addresses of all BMCs.
@@ -75,6 +78,7 @@ impl CachedHosts {
         if let Some(former) = &former {
             self.stats.count(former, -1);
             self.with_work.remove(host);
+            self.with_update_slot.remove(host);
             self.with_fenced_dpu.remove(host);
             if let Some(instance) = former.instance.as_ref().filter(|has| self.instances.get(&has.id) == Some(host)) {
                 self.instances.remove(&instance.id);
@@ -116,6 +120,9 @@ impl CachedHosts {
         if record.fenced_dpu().is_some() {
             self.with_fenced_dpu.insert(host.clone());
         }
+        if record.update_slot() == Some(UpdateSlot::Granted) {
+            self.with_update_slot.insert(host.clone(), record.life.state.clone());
+        }
         self.stats.count(&record, 1);
         let named = NamedHost { record: Arc::clone(&record), keys: SearchKeys::of(&record) };
         self.by_name.insert(record.host.name.clone(), named);
@@ -150,8 +157,11 @@ impl CachedHosts {
         seconds.exchange(Some(second(former)), Some(second(former.max(at))));
     }
 
-    pub(super) fn updating(&self) -> u64 {
-        self.stats.updating
+    pub(super) fn updating(&self, is_update: &dyn Fn(&str) -> bool) -> u64 {
+        let update_states = self.stats.hosts_by_state.iter().filter(|(state, _)| is_update(state));
+        let in_update_states: u64 = update_states.map(|(_, hosts)| hosts).sum();
+        let granted_elsewhere = self.with_update_slot.values().filter(|state| !is_update(state.as_str())).count();
+        in_update_states + granted_elsewhere as u64
     }
 
     /// The counts of the site, with the DPUs that have reported in that second or later.

@@ -13,7 +13,7 @@ pub struct SiteStats {
     pub waiting: u64,
     /// Hosts whose last decision was an error.
     pub failing: u64,
-    /// Hosts that count against the limit for concurrent updates.
+    /// Hosts that count against the limit for concurrent updates, under a pack that declares no purposes.
     pub updating: u64,
     /// Hosts whose update waits because of that limit.
     pub updates_queued: u64,

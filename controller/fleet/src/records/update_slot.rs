@@ -2,6 +2,8 @@
 //!
 //! It is kept as an argument of the host's update requests, so it survives a restart and ends with them.
 
+use rules::Purposes;
+
 use super::{
     host_record::HostRecord,
     request::{Request, RequestKind},
@@ -9,9 +11,6 @@ use super::{
 
 /// The argument. Callers cannot send it.
 const ARGUMENT: &str = "slot";
-
-/// Top states in which a host is being updated, also if its request was withdrawn meanwhile.
-const UPDATE_STATES: [&str; 2] = ["HostReprovision", "DPUReprovision"];
 
 /// Whether a requested update may begin.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -58,13 +57,19 @@ impl HostRecord {
         self.due_updates().filter_map(UpdateSlot::of).max()
     }
 
-    /// Whether the host is in a state of an update.
+    /// True if the host is in a state of an update, under a pack that declares no purposes. [`Purposes::is_update`]
+    /// answers for any pack.
     pub fn is_in_update_state(&self) -> bool {
-        UPDATE_STATES.iter().any(|top| self.life.state.is_within(top))
+        Purposes::default().is_update(self.life.state.as_str())
     }
 
-    /// Whether the host counts against the limit.
+    /// [`Self::holds_update_slot_with`] for a pack that declares no purposes.
     pub fn holds_update_slot(&self) -> bool {
-        self.is_in_update_state() || self.update_slot() == Some(UpdateSlot::Granted)
+        self.holds_update_slot_with(&Purposes::default())
+    }
+
+    /// True if the host counts against the limit. In a state of an update it does so even if its request was withdrawn.
+    pub fn holds_update_slot_with(&self, purposes: &Purposes) -> bool {
+        purposes.is_update(self.life.state.as_str()) || self.update_slot() == Some(UpdateSlot::Granted)
     }
 }

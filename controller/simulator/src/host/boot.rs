@@ -16,7 +16,7 @@ use host_agent::{
 use proto::{
     MachineId,
     forge::forge_client::ForgeClient,
-    site::{HostDetail, HostRef, site_client::SiteClient},
+    site::{HostDetail, HostRef, HostSummary, site_client::SiteClient},
 };
 use tokio::time::{sleep, timeout};
 use tonic::transport::Channel;
@@ -129,9 +129,9 @@ impl BootedHost<'_> {
                     }
                     return Ok(Next::Again);
                 }
-                (Some("nothing"), Some(_)) if awaits_restart_for_tenant(&summary.state) => return Ok(Next::Again),
+                (Some("nothing"), Some(_)) if awaits_restart_for_tenant(&summary) => return Ok(Next::Again),
                 // Without the boot service, or without `boots` in the rules, the site's own boot server goes by the state.
-                _ if boots_tenant(&summary.state) => {
+                _ if boots_tenant(&summary) => {
                     Call::Booted.send(forge, &id).await?;
                     return Ok(Next::TenantRuns);
                 }
@@ -188,15 +188,14 @@ impl System {
     }
 }
 
-/// Whether the shipped rules let a host with an instance wait in its firmware in this state.
-fn awaits_restart_for_tenant(state: &str) -> bool {
-    matches!(state, "Assigned/WaitingForRebootToReady" | "DPUReprovision/RebootHost")
-        || state.starts_with("HostReprovision/CheckingFirmware")
+/// True if a host with an instance waits in its firmware while the rules choose nothing for it to boot.
+fn awaits_restart_for_tenant(host: &HostSummary) -> bool {
+    host.purposes.iter().any(|purpose| matches!(purpose.as_str(), "handing_over" | "host_update" | "dpu_update"))
 }
 
-/// Whether a host in this state boots its tenant's system instead of the discovery image.
-fn boots_tenant(state: &str) -> bool {
-    matches!(state, "Assigned/Ready" | "Assigned/WaitingForRebootToReady")
+/// True if the host's state has it boot its tenant's system instead of the discovery image.
+fn boots_tenant(host: &HostSummary) -> bool {
+    host.purposes.iter().any(|purpose| matches!(purpose.as_str(), "handing_over" | "in_use"))
 }
 
 /// Reads the controller's gRPC address from its address file: the first of its `name=address` lines.

@@ -3,6 +3,7 @@
 use std::{path::PathBuf, time::Duration};
 
 use proto::site::{HostRef, HostRequest, PlannedRequest};
+use rules::Purpose;
 
 use super::{bulk::Plan, harm::harm};
 use crate::{
@@ -12,6 +13,7 @@ use crate::{
     failure::Failure,
     instance::{Consent, Target, ask},
     output::Format,
+    purpose::is_in_state_for,
     terminal,
 };
 
@@ -146,7 +148,8 @@ async fn one(
     }
     // The host may be gone already, and the request is made in any case.
     let host = controller.host(&name).await.ok().flatten();
-    let delayed = host.filter(|host| !withdraw && (!host.instance_id.is_empty() || host.state != "Ready"));
+    let delayed =
+        host.filter(|host| !withdraw && (!host.instance_id.is_empty() || !is_in_state_for(host, Purpose::Free)));
     let pending = delayed.and_then(|host| host.requests.into_iter().find(|request| request.kind == kind));
     let waits = pending.map(|pending| pending.waits_for).filter(|what| !what.is_empty());
     let waits = waits.map(|what| format!("\nit waits for {what}")).unwrap_or_default();
@@ -186,9 +189,10 @@ async fn until_ended(controller: &mut Controller, name: &str, kind: &str, limit:
             Err(status) if status.code() == tonic::Code::NotFound => return Ok(format!("{name} is deleted")),
             answer => answer.map_err(&failure)?.into_inner().summary.unwrap_or_default(),
         };
+        let is_being_deleted = is_in_state_for(&host, Purpose::Deletion);
         let waits_for = match host.requests.into_iter().find(|request| request.kind == kind) {
             Some(pending) => pending.waits_for,
-            None if host.state == "ForceDeletion" => "the deletion of the host".to_owned(),
+            None if is_being_deleted => "the deletion of the host".to_owned(),
             None => return Ok(format!("the request has ended; {name} is in {}", host.state)),
         };
         if began.elapsed() >= limit {

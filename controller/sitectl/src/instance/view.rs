@@ -8,9 +8,13 @@ use proto::{
     },
     site::{HostSummary, InstanceChange},
 };
+use rules::Purpose;
 use serde::Serialize;
 
-use crate::output::{fields, table};
+use crate::{
+    output::{fields, table},
+    purpose::is_in_state_for,
+};
 
 /// An instance as operators see it: flat, and with names instead of ids.
 #[derive(Serialize)]
@@ -26,6 +30,8 @@ pub(crate) struct View {
     state_details: String,
     /// The host's state, and what it waits for.
     host_state: String,
+    #[serde(skip)]
+    is_host_in_use: bool,
     quarantined: bool,
     synced: bool,
     network_synced: bool,
@@ -144,6 +150,7 @@ impl View {
             name: instance.metadata.unwrap_or_default().name,
             host: host.map(|host| host.name.clone()).unwrap_or_default(),
             host_state: host_state.unwrap_or_default(),
+            is_host_in_use: host.is_some_and(|host| is_in_state_for(host, Purpose::InUse)),
             quarantined: host.is_some_and(|host| host.quarantined),
             machine_id,
             instance_type: instance.instance_type_id.unwrap_or_default(),
@@ -177,8 +184,7 @@ impl View {
     /// Why its installation has failed, and what helps. Unlike a failure of its host, this never passes by itself.
     pub(crate) fn failed_installation(&self) -> Option<String> {
         let name = if self.name.is_empty() { &self.id } else { &self.name };
-        let is_host_ready = self.host_state.starts_with("Assigned/Ready");
-        (self.state == state_name(TenantState::Failed) && is_host_ready).then(|| {
+        (self.state == state_name(TenantState::Failed) && self.is_host_in_use).then(|| {
             format!(
                 "instance {name} has failed: {}\nRetry with `sitectl instance reboot {name} --reinstall`, which also \
                  takes --image and --sha256, or delete the instance.",

@@ -5,7 +5,7 @@ use app::{
     explanation::{boot_choice, explanation},
     facts,
     ops::OpError,
-    pending::with_pending_macs,
+    pending::reason_with_macs,
     rule_packs::unallocatable,
 };
 use fleet::{ActionStatus, Dpu, HELD_SOURCE, HostRecord, SiteCache};
@@ -49,7 +49,7 @@ impl SiteService {
             boots.at = format!("an interlock; the rules choose {} {}", boots.target, boots.at).trim_end().to_owned();
             "disk".clone_into(&mut boots.target);
         }
-        answer.reason = with_pending_macs(&record, &answer.reason);
+        answer.reason = reason_with_macs(&record, rules.purposes(), &answer.reason);
         // No rule reads the alert of a fenced DPU, but it means that the DPU does not run the desired configuration.
         let held = summary::alerts(&record).into_iter().filter(|alert| alert.source == HELD_SOURCE);
         let unlisted: Vec<_> = held.filter(|alert| !answer.alerts.contains(alert)).collect();

@@ -114,7 +114,7 @@ impl SiteService {
             sla_seconds: rules.sla(&snapshot).and_then(|limit| u64::try_from(limit).ok()).unwrap_or_default(),
             withheld: blocker.as_ref().map(|blocker| blocker.describe(record)).unwrap_or_default(),
             alerts: BTreeSet::from_iter(alerts.iter().map(|alert| &alert.probe)).into_iter().cloned().collect(),
-            ..summary::host(record)
+            ..summary::host(record, rules.purposes())
         };
         (
             app::trouble::with_trouble(host, record, &blocker.map(Blocker::cause).unwrap_or_default(), &rules, now),

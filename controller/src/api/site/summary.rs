@@ -4,13 +4,14 @@ use app::{
     dpu_health::is_dpu_healthy,
     explanation::alert,
     ops::host_labels,
-    pending::{pending_requests, with_pending_macs},
+    pending::{pending_requests_with, reason_with_macs},
 };
 use fleet::{
     AppliedReport, Dpu, HostRecord, OutcomeKind,
     network::{NetworkVersions, unconverged},
 };
 use proto::site;
+use rules::Purposes;
 use types::Timestamp;
 
 pub(super) fn time_text(at: Option<Timestamp>) -> String {
@@ -18,7 +19,7 @@ pub(super) fn time_text(at: Option<Timestamp>) -> String {
 }
 
 /// Summary of a host from its rows, without its time limit, which the rules define.
-pub(super) fn host(record: &HostRecord) -> site::HostSummary {
+pub(super) fn host(record: &HostRecord, purposes: &Purposes) -> site::HostSummary {
     let life = &record.life;
     let outcome = match life.outcome.kind {
         OutcomeKind::None => "",
@@ -38,7 +39,7 @@ pub(super) fn host(record: &HostRecord) -> site::HostSummary {
         reason: if life.outcome.kind == OutcomeKind::Go {
             String::new()
         } else {
-            with_pending_macs(record, &life.outcome.reason)
+            reason_with_macs(record, purposes, &life.outcome.reason)
         },
         instance_id: record.instance.as_ref().map(|instance| instance.id.to_string()).unwrap_or_default(),
         instance_name: record.instance.as_ref().map(|instance| instance.metadata.name.clone()).unwrap_or_default(),
@@ -51,7 +52,8 @@ pub(super) fn host(record: &HostRecord) -> site::HostSummary {
         serial: record.host.serial().unwrap_or_default().to_owned(),
         labels: host_labels(&record.host),
         tenant: record.instance.as_ref().map(|instance| instance.tenant.clone()).unwrap_or_default(),
-        requests: pending_requests(record),
+        requests: pending_requests_with(record, purposes),
+        purposes: purposes.of_state(life.state.as_str()).map(|purpose| purpose.name().to_owned()).collect(),
         interlock: life.outcome.interlock().map(|(interlock, _)| interlock.to_owned()).unwrap_or_default(),
         ..site::HostSummary::default()
     }

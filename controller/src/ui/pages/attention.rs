@@ -119,7 +119,7 @@ impl View for Attention {
     }
 
     fn html(&self, now: Timestamp) -> Markup {
-        let fields = [("state", "State", "Assigned"), ("rack", "Rack", "r7"), ("tenant", "Tenant", "acme")];
+        let fields = [("state", "State", "a state or a group"), ("rack", "Rack", "r7"), ("tenant", "Tenant", "acme")];
         let is_filtered = ["urgency", "trouble", "reason", "state", "rack", "tenant"]
             .iter()
             .any(|name| !self.filters.get(name).is_empty());

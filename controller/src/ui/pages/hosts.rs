@@ -52,7 +52,7 @@ pub(super) async fn load(sources: &PageSources, filters: Filters) -> Result<List
     let row = |entry: &IndexEntry| {
         let record = cache.host(&entry.machine).filter(|record| filters.allows("rack", rack_of(record)))?;
         let host = sources.site.matching(&filter, &cache, &record)?;
-        Some(ListedHost { is_planned: is_planned(&host, &record), host })
+        Some(ListedHost { is_planned: is_planned(&host, &record, &sources.packs.rules().of(&record)), host })
     };
     let (rows, next) = index.page(order, filters.position(), row).await;
     let planned = rows.iter().filter(|row| row.is_planned).map(|row| row.host.name.clone()).collect();
@@ -81,7 +81,7 @@ impl Row for ListedHost {
         key: "hosts",
         heads: &["Host", "State", "Entered", "Rack", "Tenant", "DPUs ready", "Reason"],
         fields: &[
-            ("state", "State", "Assigned"),
+            ("state", "State", "a state or a group"),
             ("selector", "Selector", "name=host-1 or rack=r7"),
             ("rack", "Rack", ""),
             ("tenant", "Tenant", ""),

@@ -2,6 +2,7 @@
 
 use fleet::{FindingId, Host, Labels, NewDpu, NewHost, Quarantine, SiteCache};
 use proto::{ConfigVersion, MachineId};
+use rules::Purposes;
 use types::Timestamp;
 
 use crate::{
@@ -36,6 +37,11 @@ impl Tx {
     /// # Errors
     /// [`StoreError::Taken`] if a name or a DPU belongs to another host.
     pub async fn add_host(&mut self, new: &NewHost, now: Timestamp) -> Result<Added> {
+        self.add_host_with(&Purposes::default(), new, now).await
+    }
+
+    /// [`Tx::add_host`] under a pack with these purposes, which say in which states a host is taken over.
+    pub async fn add_host_with(&mut self, purposes: &Purposes, new: &NewHost, now: Timestamp) -> Result<Added> {
         let known = self.host(&new.id).await?;
         let mut new = &self.up_to_date(new);
         let bare;
@@ -74,7 +80,7 @@ impl Tx {
                 .execute(self.changing(&new.id))
                 .await
                 .map_err(taken_or_failed("host name", &new.name, "adding a host"))?;
-                self.mark_new(&[new], now).await?;
+                self.mark_new(purposes, &[new], now).await?;
                 Added::New
             }
             Some(host) if host.is_as(new) => Added::Unchanged,

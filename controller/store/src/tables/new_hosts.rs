@@ -4,6 +4,7 @@ use std::collections::HashSet;
 
 use fleet::{FindingId, NewDpu, NewHost};
 use proto::ConfigVersion;
+use rules::{Purpose, Purposes};
 use sqlx::AssertSqlSafe;
 use types::Timestamp;
 use uuid::Uuid;
@@ -16,9 +17,6 @@ use crate::{
 };
 
 const DOING: &str = "adding hosts";
-
-/// The state in which a host is taken over from another system.
-const TAKEN_OVER: &str = "Ready";
 
 impl Tx {
     /// Ids of machines and others that the site knew once, and that go on where they ended if they come back.
@@ -38,6 +36,11 @@ impl Tx {
     /// # Errors
     /// [`super::StoreError::Taken`] if one of them is known, or has the name of another.
     pub async fn add_new_hosts(&mut self, hosts: &[&NewHost], now: Timestamp) -> Result<()> {
+        self.add_new_hosts_with(&Purposes::default(), hosts, now).await
+    }
+
+    /// [`Tx::add_new_hosts`] under a pack with these purposes, which say in which states a host is taken over.
+    pub async fn add_new_hosts_with(&mut self, purposes: &Purposes, hosts: &[&NewHost], now: Timestamp) -> Result<()> {
         let version = ConfigVersion::first(now.micros()).to_string();
         for some in hosts.chunks(CHUNK) {
             let mut query = sqlx::query(AssertSqlSafe(format!(
@@ -56,7 +59,7 @@ impl Tx {
             }
             query.execute(&mut *self.inner).await.map_err(taken_or_failed("host", "one of those to add", DOING))?;
         }
-        self.mark_new(hosts, now).await?;
+        self.mark_new(purposes, hosts, now).await?;
         let dpus: Vec<(&NewHost, usize, &NewDpu)> = hosts
             .iter()
             .flat_map(|host| host.dpus.iter().enumerate().map(|(place, dpu)| (*host, place, dpu)))
@@ -76,10 +79,11 @@ impl Tx {
         Ok(())
     }
 
-    /// Records the fact `host.is_new` for those hosts, added in this transaction, that are not taken over.
-    pub(super) async fn mark_new(&mut self, hosts: &[&NewHost], now: Timestamp) -> Result<()> {
+    /// Records the fact `host.is_new` for those hosts, added in this transaction, that are not taken over from
+    /// another system. A host is taken over if it starts in a free state.
+    pub(super) async fn mark_new(&mut self, purposes: &Purposes, hosts: &[&NewHost], now: Timestamp) -> Result<()> {
         let fact = FindingId::from(rules::Host::is_new);
-        let new: Vec<_> = hosts.iter().filter(|host| host.state.as_str() != TAKEN_OVER).collect();
+        let new: Vec<_> = hosts.iter().filter(|host| !purposes.includes(Purpose::Free, host.state.as_str())).collect();
         for some in new.chunks(CHUNK) {
             let mut query = sqlx::query(AssertSqlSafe(format!(
                 "INSERT INTO findings (machine_id, name, value, at) VALUES {}",

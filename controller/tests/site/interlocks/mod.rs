@@ -2,8 +2,10 @@
 
 mod budget;
 mod database;
+mod purposes;
 mod released_packs;
 mod tenant;
+mod unreadable;
 mod wipe;
 
 use controller::{Proposal, ReconcileSettings, read_pack_dir};

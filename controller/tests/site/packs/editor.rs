@@ -132,6 +132,9 @@ fn names_are_completed_explained_and_found_in_broken_text() {
     let mut editor = Editor::start();
     for (text, offered, not_offered) in [
         (r#"state("A").go("Done/¶"#, "Done/End", "present"),
+        (r#"purpose("¶"#, "in_use", "Done/End"),
+        (r#"purpose("free", ["A", "¶"#, "Done/End", "Slow"),
+        (r#"purpose("no_paging", "¶"#, "Slow", "Done/End"),
         (r#"state("A").pass("¶")"#, "present", "Done/End"),
         (r#"state("A").no_sla().¶"#, "go", "state"),
         (r#"state("A").wait("x").does("¶"#, "redfish.power_on", "redfish.power_off"),

@@ -29,7 +29,7 @@ enum System {
 }
 
 /// The first host of a site, which boots what the boot service says.
-struct Host<'a> {
+pub(super) struct Host<'a> {
     site: &'a ManagedSite,
     system: System,
     /// As its BMC has counted them.
@@ -39,8 +39,12 @@ struct Host<'a> {
     validations: u32,
 }
 
-impl Host<'_> {
-    async fn run_until(&mut self, what: &str, holds: impl AsyncFn() -> bool) {
+impl<'a> Host<'a> {
+    pub(super) fn new(site: &'a ManagedSite) -> Self {
+        Self { site, system: System::Firmware, boots: 0, own_boots: 0, validations: 0 }
+    }
+
+    pub(super) async fn run_until(&mut self, what: &str, holds: impl AsyncFn() -> bool) {
         for _ in 0..1_500 {
             if holds().await {
                 return;
@@ -134,9 +138,9 @@ impl Host<'_> {
     }
 
     /// Gives the host to a tenant once it is free. Returns the instance, and all boots so far.
-    async fn rent(&mut self, prefix: &fleet::VpcPrefix) -> (common::InstanceId, u32) {
+    pub(super) async fn rent(&mut self, prefix: &fleet::VpcPrefix) -> (common::InstanceId, u32) {
         let site = self.site;
-        self.run_until("free", async || site.state(1).await == "Ready").await;
+        self.run_until("free", async || site.list_hosts().await[0].purposes == ["free"]).await;
         let mut request = allocation(1, vec![interface(prefix)]);
         request.config.as_mut().unwrap().os = Some(good_image());
         let id = site.allocate(request).await.unwrap().id.unwrap();
@@ -152,7 +156,7 @@ async fn restarts(vendor: &str) -> (&str, u32, u32) {
     let site =
         ManagedSite::of_vendor(vendor, true, "HostInit/EnableIpmiOverLan").await.with_boot_switches(switches.clone());
     let (running, vpc) = (site.reconcile(ReconcileSettings { site: switches, ..settings() }), site.create_vpc().await);
-    let mut host = Host { site: &site, system: System::Firmware, boots: 0, own_boots: 0, validations: 0 };
+    let mut host = Host::new(&site);
     let (first, setup) = host.rent(&vpc.prefixes[0]).await;
     site.release(&first).await.unwrap();
     let release = host.rent(&vpc.prefixes[0]).await.1 - setup;

@@ -16,7 +16,7 @@ use crate::support::{ManagedSite, eventually, settings};
 const START: &str = "redfish.start_firmware_upload";
 const INVENTORY: &str = "/redfish/v1/UpdateService/FirmwareInventory";
 const IDRAC: &str = "Installed-25227-7.10.30.00__iDRAC.Embedded.1-1";
-const BIOS: &str = "Installed-159-2.1.5__BIOS.Setup.1-1";
+pub(super) const BIOS: &str = "Installed-159-2.1.5__BIOS.Setup.1-1";
 const PUSH: &str = "POST /redfish/v1/UpdateService/MultipartUpload";
 
 /// A directory of firmware, in which each file says for what it is, and which version.
@@ -43,7 +43,7 @@ impl Shelf {
     }
 
     /// The same for a Dell, whose iDRAC and BIOS are behind.
-    fn dell(&self) -> ReconcileSettings {
+    pub(super) fn dell(&self) -> ReconcileSettings {
         let (idrac, bios) = (self.file("idrac.d9", IDRAC, "7.20.10.05"), self.file("bios.exe", BIOS, "2.7.5"));
         self.settings(&format!(
             "hosts:

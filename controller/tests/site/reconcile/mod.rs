@@ -26,6 +26,7 @@ mod passwords;
 mod power_cycle;
 mod rack;
 mod reads;
+mod renamed_states;
 mod reports;
 mod requests;
 mod restarts;

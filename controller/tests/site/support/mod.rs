@@ -5,11 +5,13 @@
 #[macro_use]
 mod database;
 mod daemon;
+mod findings;
 mod guarded;
 mod managed;
 mod messages;
 mod nico_agent;
 mod raw;
+pub(crate) mod renamed;
 mod vendors;
 
 use std::{
@@ -33,6 +35,7 @@ use tonic::{Request, Status};
 
 pub(crate) use daemon::{Daemon, config, config_of, refused, start};
 pub(crate) use database::{Database, lose_answer};
+pub(crate) use findings::{DAMAGED, repair_finding};
 pub(crate) use guarded::{Guarded, ISSUER, Pair, Signer, now, write_tls};
 pub(crate) use managed::{ManagedSite, Running, bmc_at, settings, vendor_at};
 pub(crate) use messages::{

@@ -24,6 +24,7 @@ use crate::{
         context::Operations,
         error::OpError,
     },
+    rule_packs::ActiveRules,
 };
 
 /// Long enough for the image's download while a whole site boots.
@@ -84,15 +85,17 @@ impl Operations {
         caller.require(Permission::GetCertificate)?;
         let now = Timestamp::now();
         // Anybody can call, so only a client with a valid token may hold up the writers.
-        check_token(self.store.cached().await?.host(host).as_deref(), token, now)?;
+        check_token(self.queries.rules(), self.store.cached().await?.host(host).as_deref(), token, now)?;
         let (issued, serial) = issue(now)?;
         let mut tx = self.begin_even_if_paused(caller).await?;
         let record = tx.host_record(host).await?;
-        check_token(Some(&record), token, now)?;
+        check_token(self.queries.rules(), Some(&record), token, now)?;
         tx.remove_finding(host, FindingId::BOOT_TOKEN).await?;
         tx.put_finding(host, &Finding::new(FindingId::IMAGE_CERTIFICATE, serial, now)).await?;
+        // A running boot that cannot be read must not be replaced.
+        RUNNING.read(&record)?;
         // Evidence of an earlier boot must not count for this one, also if the site has stopped measuring for a while.
-        match OFFERED.of(&record) {
+        match OFFERED.read(&record)? {
             Some(offered) => tx.put_finding(host, &RUNNING.finding(&Running::new(offered.value), now)).await?,
             None => tx.remove_finding(host, RUNNING.id()).await.map(drop)?,
         }
@@ -106,7 +109,9 @@ impl Operations {
     pub fn check_image_certificate(&self, host: &MachineId, serial: &str) -> Result<(), OpError> {
         let site = self.store.cached_now();
         let site = site.ok_or_else(|| OpError::Unavailable("the site is being read from its database".to_owned()))?;
-        let is_current = |record: &HostRecord| has_no_tenant(record) && BootRecord::of(record).has_enrolled(serial);
+        let is_current = |record: &HostRecord| {
+            has_no_tenant(record, &self.queries.rules().of(record)) && BootRecord::of(record).has_enrolled(serial)
+        };
         match site.host(host) {
             Some(record) if is_current(&record) => Ok(()),
             _ => Err(OpError::PermissionDenied(
@@ -128,6 +133,7 @@ impl Operations {
             route,
             choice: choice.clone().ok().flatten(),
             declares_boots: self.queries.declares_boots(record),
+            has_no_tenant: has_no_tenant(record, &self.queries.rules().of(record)),
             paused: self.store.paused_since().is_some(),
             now,
         };
@@ -221,8 +227,13 @@ fn is_repeated(record: &HostRecord, answer: &str, now: Timestamp) -> bool {
 }
 
 /// Refuses a token that is not the host's. Without the token, a client learns nothing, not even whether the host exists.
-fn check_token(record: Option<&HostRecord>, token: &EnrolmentToken, now: Timestamp) -> Result<(), OpError> {
-    let record = record.filter(|record| has_no_tenant(record));
+fn check_token(
+    rules: &ActiveRules,
+    record: Option<&HostRecord>,
+    token: &EnrolmentToken,
+    now: Timestamp,
+) -> Result<(), OpError> {
+    let record = record.filter(|record| has_no_tenant(record, &rules.of(record)));
     let why = match record.and_then(|record| BootRecord::of(record).offered(&token.hash())) {
         Some(at) if now < at.after(TOKEN_VALIDITY) => return Ok(()),
         Some(_) => "it has expired",

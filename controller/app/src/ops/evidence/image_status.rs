@@ -38,7 +38,7 @@ impl Operations {
         caller.authorize_for(id)?;
         let mut tx = self.begin_even_if_paused(caller).await?;
         let record = tx.host_record(id).await?;
-        if !has_no_tenant(&record) {
+        if !has_no_tenant(&record, &self.queries.rules().of(&record)) {
             let name = &record.host.name;
             return Err(OpError::FailedPrecondition(format!("{name} has a tenant: its image's status is not taken")));
         }

@@ -2,7 +2,7 @@
 
 use attestation::Challenged;
 use fleet::{
-    HostRecord, TypedFinding,
+    HostRecord,
     boot::{BootRecord, Distrust, EVIDENCE, PINNED, Pinned, RUNNING, Verdict},
 };
 use proto::{
@@ -21,6 +21,7 @@ use super::image_order::taken;
 use crate::{
     act,
     boot::has_no_tenant,
+    findings::CHALLENGED,
     ops::{
         caller::{Caller, Permission},
         context::{Change, Operations},
@@ -29,8 +30,6 @@ use crate::{
     },
 };
 
-/// The challenge that the host's next quote has to answer, whatever comes of that.
-const CHALLENGED: TypedFinding<Challenged> = TypedFinding::named("boot.challenged");
 const NO_BANK: &str = "the TPM has neither a SHA-256 nor a SHA-384 bank: choose SHA-256 in the BIOS";
 
 impl Operations {
@@ -52,7 +51,9 @@ impl Operations {
         let served = self.required_boot_service()?.served().await;
         let mut tx = self.begin_even_if_paused(caller).await?;
         let (record, now) = (tx.host_record(id).await?, Timestamp::now());
-        let Some(running) = RUNNING.of(&record).filter(|_| has_no_tenant(&record)) else {
+        check_readable(&record)?;
+        let Some(running) = RUNNING.of(&record).filter(|_| has_no_tenant(&record, &self.queries.rules().of(&record)))
+        else {
             let name = &record.host.name;
             return Err(OpError::FailedPrecondition(format!(
                 "nothing is expected of this boot of {name}: it has to restart"
@@ -112,6 +113,7 @@ impl Operations {
         let mut tx = self.begin(caller).await?;
         let host = crate::ops::names::stored_host(&mut tx, host).await?;
         let record = tx.host_record(&host.id).await?;
+        check_readable(&record)?;
         let Some(verdict) = Verdict::of(&record, policy).filter(Verdict::tpm_changed) else {
             return Err(OpError::FailedPrecondition(format!("{} has shown no other TPM than its own", host.name)));
         };
@@ -130,6 +132,16 @@ impl Operations {
         let missing = "this controller measures no boots: its site file has no `attestation`";
         self.queries.switches().boot_policy.as_deref().ok_or_else(|| OpError::FailedPrecondition(missing.to_owned()))
     }
+}
+
+/// Refuses a host with a finding about its boots that cannot be read. Above all, an unreadable pin must not count as
+/// none: any TPM would then be pinned as the first.
+fn check_readable(record: &HostRecord) -> Result<(), OpError> {
+    PINNED.read(record)?;
+    EVIDENCE.read(record)?;
+    RUNNING.read(record)?;
+    CHALLENGED.read(record)?;
+    Ok(())
 }
 
 /// A challenge in the pinned bank, or else the best; the error is what the keys alone show.

@@ -58,7 +58,9 @@ impl Operations {
                 verdict.is_some_and(|verdict| verdict.distrust().is_none() || verdict.never_had_tpm())
             });
         let lease = act::lease(order, IMAGE, order.limit, Timestamp::now()).ok();
-        let lease = lease.filter(|_| is_trusted && has_no_tenant(record) && self.store.paused_since().is_none())?;
+        let lease = lease.filter(|_| {
+            is_trusted && has_no_tenant(record, &self.queries.rules().of(record)) && self.store.paused_since().is_none()
+        })?;
         Some((WorkOrder { lease: Some(lease), ..order.clone() }, goal))
     }
 
@@ -79,7 +81,7 @@ impl Operations {
         let (record, now) = (tx.host_record(id).await?, Timestamp::now());
         let open = self.supernic_order(&record).filter(|(order, _)| order.id.to_string() == report.order);
         let ended = || OpError::FailedPrecondition(format!("that order of {} has ended", record.host.name));
-        let ((order, goal), mut locks) = (open.ok_or_else(ended)?, Locks::of(&record));
+        let ((order, goal), mut locks) = (open.ok_or_else(ended)?, LOCKS.read_or_default(&record)?);
         tx.store_work(&order).await?;
         let keys = match locks.supernics(&record, report.cards) {
             Ok(cards) if report.is_result => match locks.settle(&cards, goal != Goal::Unlock).join("; ") {

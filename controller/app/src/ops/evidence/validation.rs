@@ -9,7 +9,7 @@ use proto::{
     hardware::{TestOrder, TestResult, ValidationOrder},
     site::{self, ValidationRun},
 };
-use rules::ScoutTask;
+use rules::{Purpose, ScoutTask};
 use store::Tx;
 use types::{
     Timestamp,
@@ -38,10 +38,10 @@ impl Operations {
     /// Begins the run of an order that the image takes, unless it has begun.
     pub(super) async fn begin_run(&self, tx: &mut Tx, record: &HostRecord, order: &WorkOrder) -> Result<(), OpError> {
         let (id, now) = (order.id.to_string(), Timestamp::now());
-        if RUN.of(record).is_some_and(|last| last.value.id == id) {
+        if RUN.read(record)?.is_some_and(|last| last.value.id == id) {
             return Ok(());
         }
-        let (mut summary, waivers) = (RunSummary::for_order(record, &id), WAIVERS.of(record));
+        let (mut summary, waivers) = (RunSummary::for_order(record, &id), WAIVERS.read(record)?);
         let tests = summary.tests(record, self.queries.switches());
         summary.planned_secs = tests.iter().map(|test| test.timeout_secs).sum();
         let waived = |test: &Test| {
@@ -149,7 +149,7 @@ impl Operations {
         caller.require(Permission::Operate)?;
         let mut tx = self.begin(caller).await?;
         let (host, test) = (crate::ops::names::stored_host(&mut tx, &request.host).await?, request.test.trim());
-        let mut waivers = WAIVERS.of(&tx.host_record(&host.id).await?).map(|found| found.value).unwrap_or_default();
+        let mut waivers = WAIVERS.read_or_default(&tx.host_record(&host.id).await?)?;
         if request.withdraw {
             waivers
                 .remove(test)
@@ -175,16 +175,20 @@ impl Operations {
         asked: &Request,
     ) -> Result<(), OpError> {
         let (only, host) = (asked.argument("test").map(str::trim), &record.host);
+        let rules = self.queries.rules().of(record);
         if let Some(test) = only {
             self.check_test_name(test)?;
-            if record.life.state.as_str() != "Ready" {
+            if !rules.is_for(Purpose::Free, &record.life.state) {
+                let free = rules.first_state_for(Purpose::Free).map_or("free", |state| state.as_str());
                 let (name, state) = (&host.name, &record.life.state);
                 return Err(OpError::FailedPrecondition(format!(
-                    "{name} is in {state}: only a Ready host runs a single test"
+                    "{name} is in {state}: only a {free} host runs a single test"
                 )));
             }
         }
-        if record.life.failure.is_none() && !record.life.state.is_within("Validation") {
+        if record.life.failure.is_none() && !rules.is_for(Purpose::MachineValidation, &record.life.state) {
+            // A request that cannot be read must not be replaced.
+            REQUESTED.read(record)?;
             tx.put_finding(&host.id, &REQUESTED.finding(&only.map(str::to_owned), asked.at)).await?;
         }
         Ok(())
@@ -242,7 +246,7 @@ async fn open_run(tx: &mut Tx, order: &WorkOrder) -> Result<Option<ValidationRun
 
 async fn store_run(tx: &mut Tx, record: &HostRecord, run: &ValidationRun) -> Result<RunSummary, OpError> {
     let (mut summary, at) = RUN
-        .of(record)
+        .read(record)?
         .map(|found| (found.value, found.at))
         .unwrap_or_else(|| (RunSummary::default(), Timestamp::now()));
     summary.count(run);

@@ -2,10 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use fleet::{
-    Finding, FindingId,
-    hardware::{Installed, Standing},
-};
+use fleet::hardware::{Installed, Standing};
 use proto::site::{FirmwareVersions, ResumeFirmwareUpdatesRequest, ResumedFirmwareUpdates};
 use types::Timestamp;
 
@@ -23,7 +20,8 @@ impl Operations {
             let fault = "the site does not read firmware versions: set `check = true` in [firmware_updates]";
             return Err(OpError::FailedPrecondition(fault.to_owned()));
         }
-        Ok(crate::firmware::overview(&self.cached().await?.all()))
+        let records = self.cached().await?.all();
+        Ok(crate::firmware::overview_with(&records, &|record| self.queries.rules().of(record)))
     }
 
     /// Has the failures so far stop no update any more.
@@ -38,13 +36,13 @@ impl Operations {
         let (records, mut updates) = (self.cached().await?.all(), BTreeSet::new());
         let mut tx = self.begin(caller).await?;
         for record in records {
-            let (standing, excused) = (Standing::of(&record).unwrap_or_default(), Standing::excused(&record));
+            let standing = Standing::of(&record).unwrap_or_default();
+            let Ok(excused) = Standing::EXCUSED.read_or_default(&record) else { continue };
             let meant: BTreeSet<_> = standing.outdated().filter(is_meant).map(Installed::update).collect();
             let resumed = &(&standing.failed & &meant) - &excused;
             if !resumed.is_empty() {
-                let all = Vec::from_iter(&(&excused | &resumed) & &standing.failed);
-                tx.put_finding(&record.host.id, &Finding::new(FindingId::FIRMWARE_EXCUSED, all, Timestamp::now()))
-                    .await?;
+                let all = &(&excused | &resumed) & &standing.failed;
+                tx.put_finding(&record.host.id, &Standing::EXCUSED.finding(&all, Timestamp::now())).await?;
                 updates.extend(resumed);
             }
         }

@@ -14,6 +14,7 @@ use crate::{
         error::OpError,
         names::deleted_host,
         paging::{Page, PageSize, invalid_page_token, time_and_id},
+        tenant_name::TenantFilter,
     },
     status::cycles::{Past, cycles},
 };
@@ -58,8 +59,9 @@ impl Operations {
         if before.is_some_and(|(_, id)| id.contains('\0')) {
             return Err(invalid_page_token());
         }
-        let (tenant, site::ListActsRequest { host, author, kind, .. }) = (caller.tenant().unwrap_or_default(), request);
-        let filter = AuditFilter { host, author, tenant, kind, since, before };
+        let Some(tenants) = caller.narrow(&TenantFilter::All) else { return Ok((Vec::new(), String::new())) };
+        let site::ListActsRequest { host, author, kind, .. } = request;
+        let filter = AuditFilter { host, author, tenant: tenants.as_query(), kind, since, before };
         let mut events = self.store.read_for_list().await?.audit_events(&filter, page.rows()).await?;
         let next = page.end(&mut events, |event| (event.at, event.request_id.clone()));
         if caller.tenant().is_some() {
@@ -114,7 +116,7 @@ impl Operations {
         transitions.retain(|one| Some(one.at) > journal_begins);
         let added_at = transitions.last().filter(|oldest| oldest.version.number() <= 2).map(|_| record.host.added_at);
         let past = Past { added_at, transitions: &transitions, actions: &actions, installed_at: &installed_at };
-        Ok(cycles(&past, Timestamp::now()))
+        Ok(cycles(&past, &self.queries.rules().of(&record), Timestamp::now()))
     }
 
     /// The deleted hosts, each with the audit event of the request to delete it, if there is one.

@@ -10,14 +10,17 @@
 
 use std::{sync::Arc, time::Duration};
 
-use fleet::{Finding, FindingId, HostRecord, Installation, natural_key};
+use fleet::{DatabaseTrust, Finding, FindingId, HostRecord, Installation, natural_key};
 use proto::site;
 use rules::{BootTarget, RuleSet};
 use types::Timestamp;
 
+use super::finding_repair::repair_finding;
 use crate::{
     bmc_identity,
-    interlocks::{Circumstances, Held, Hold, Intent, Interlock, OperatorPass, Tenancy, check, is_undisturbed},
+    interlocks::{
+        Circumstances, Held, Hold, Intent, Interlock, OperatorPass, Tenancy, check, is_declared_in_use, is_undisturbed,
+    },
     ops::{
         caller::{Caller, Permission},
         context::{Change, Operations},
@@ -73,13 +76,19 @@ impl Operations {
         if held.interlock() != interlock || !is_expected_action {
             return Err(refused(&format!("is held for something else. {}", record.life.outcome.reason)));
         }
+        // The stored hold can be older than the finding's damage, or than its repair. Neither may become a pass.
+        if action == Hold::DECISIONS || Hold::for_unreadable_finding(&record).is_some() {
+            repair_finding(&mut tx, &record, now).await?;
+            tx.commit().await?;
+            return Ok(held.to_proto());
+        }
         match interlock {
             Interlock::Tenant | Interlock::Budget => give_pass(&mut tx, caller, &record, action, now).await?,
             Interlock::Database => {
                 if let Some(dpu) = record.fenced_dpu() {
                     return Err(refused(&format!("has a fenced DPU: `sitectl dpu accept {}` lets it go on", dpu.name)));
                 }
-                tx.put_finding(&host.id, &Finding::new(FindingId::VOUCHED, true, now)).await?;
+                tx.put_finding(&host.id, &DatabaseTrust::FINDING.finding(&DatabaseTrust::Vouched, now)).await?;
             }
             Interlock::Machine => bmc_identity::accept(&mut tx, &record, now).await?,
             Interlock::Wipe => waive_wipe(&mut tx, caller, &record, now).await?,
@@ -96,16 +105,18 @@ impl Operations {
         let host = crate::ops::names::stored_host(&mut tx, host).await?;
         let record = tx.host_record(&host.id).await?;
         let refused = |why: &str| Err(OpError::FailedPrecondition(format!("{} {why}", host.name)));
-        let Some(Tenancy { state, .. }) = Tenancy::for_host(&record) else {
+        let Some(tenancy) = Tenancy::for_host(&record)? else {
             return refused("has no tenant who has used it");
         };
+        let rules = self.queries.rules().of(&record);
+        let state = tenancy.return_state(&rules);
         if state == record.life.state {
             return refused(&format!("is in {state} already"));
         }
         if host.use_admin_network && !record.dpus.is_empty() {
             return refused("has left its tenant's network: release the instance");
         }
-        if !self.queries.rules().of(&record).has_state(&state) {
+        if !rules.has_state(&state) {
             return refused(&format!("cannot go back: the rules have no state {state}"));
         }
         tx.put_finding(&host.id, &Finding::new(FindingId::RETURN, true, Timestamp::now())).await?;
@@ -186,8 +197,10 @@ impl Operations {
     /// then, and also if they choose nothing.
     pub(in crate::ops) fn permitted_boot(&self, record: &HostRecord) -> Result<Option<BootTarget>, Hold> {
         let choice = self.queries.boots(record).map(|choice| choice.target);
+        let is_declared =
+            || is_declared_in_use(&self.queries.rules().of(record), &self.queries.snapshot(record, Timestamp::now()));
         match self.hold_on(record, |_| Intent::boot(choice?)) {
-            None if choice.is_none() && is_undisturbed(record) => Ok(Some(BootTarget::Disk)),
+            None if choice.is_none() && is_undisturbed(record, is_declared()) => Ok(Some(BootTarget::Disk)),
             None => Ok(choice),
             Some(hold) if hold.interlock() == Interlock::Tenant => Ok(Some(BootTarget::Disk)),
             Some(hold) => Err(hold),

@@ -15,7 +15,7 @@ use crate::{
     ops::{
         caller::{Caller, Permission},
         context::Operations,
-        error::{OpError, invalid, invalid_fields},
+        error::{OpError, invalid},
     },
     site_file::{SiteFile, check_entries, check_new_addresses},
 };
@@ -162,9 +162,9 @@ impl Operations {
         let rules = self.queries.rules().current();
         let known = self.store.cached().await?;
         let specs = complete_known(specs, &known);
-        let hosts = check_entries(&specs, rules.initial()).map_err(|errors| invalid_fields(&errors))?;
+        let hosts = check_entries(&specs, rules.initial()).map_err(|errors| invalid_entries(&errors))?;
         check_new_addresses(&hosts, self.rollouts.network().as_deref(), &known)
-            .map_err(|errors| invalid_fields(&errors))?;
+            .map_err(|errors| invalid_entries(&errors))?;
         if let Some(host) = hosts.iter().find(|host| !rules.has_state(&host.state)) {
             let hint = state_hint(&rules, host.state.as_str());
             let error = format!("host `{}`: the rules have no state `{}` to start in{hint}", host.name, host.state);
@@ -271,4 +271,9 @@ fn without_credentials(ExpectedHost { spec, changed_at, reason }: ExpectedHost) 
 #[must_use]
 pub fn host_labels(host: &Host) -> HashMap<String, String> {
     host.all_labels().into_iter().map(|(key, value)| (key.to_owned(), value.to_owned())).collect()
+}
+
+/// Returns one error for several faults of host entries, each of which names its place.
+fn invalid_entries(faults: &[impl std::fmt::Display]) -> OpError {
+    OpError::InvalidArgument(faults.iter().map(ToString::to_string).collect::<Vec<_>>().join("; "))
 }

@@ -1,7 +1,7 @@
 //! Why a request is refused: the rules would not carry it out, now or later. Each text follows the host's name.
 
 use fleet::{HostRecord, Request, RequestKind};
-use rules::{Decision, RuleSet};
+use rules::{Decision, Purpose, RuleSet};
 
 use crate::{facts, rule_packs::RuleQueries};
 
@@ -31,7 +31,7 @@ fn of_kind(queries: &RuleQueries, record: &HostRecord, asked: &Request) -> Optio
                 instance.deletion_requested_at.map(|_| "has an instance that is being released".to_owned())
             }
         },
-        RequestKind::DpuReprovision => dpu_reprovision(record, asked),
+        RequestKind::DpuReprovision => dpu_reprovision(&rules, record, asked),
         RequestKind::DpuReprovisionRestart => {
             (queries.decision_with(record, asked) == queries.decision_without(record, asked.kind)).then(|| {
                 let state = &record.life.state;
@@ -82,7 +82,7 @@ fn retry(queries: &RuleQueries, record: &HostRecord, asked: &Request) -> Option<
     })
 }
 
-fn dpu_reprovision(record: &HostRecord, asked: &Request) -> Option<String> {
+fn dpu_reprovision(rules: &RuleSet, record: &HostRecord, asked: &Request) -> Option<String> {
     if record.dpus.is_empty() {
         return Some("has no DPUs".to_owned());
     }
@@ -93,7 +93,7 @@ fn dpu_reprovision(record: &HostRecord, asked: &Request) -> Option<String> {
     }
     // The end of the running one would end this request, too.
     let is_other = record.request(asked.kind).is_some_and(|running| running.argument("dpus") != asked.argument("dpus"));
-    (is_other && record.life.state.is_within("DPUReprovision"))
+    (is_other && rules.is_for(Purpose::DpuUpdate, &record.life.state))
         .then(|| "is reprovisioning other DPUs: request this again when that has ended".to_owned())
 }
 
@@ -139,8 +139,11 @@ fn maintenance(rules: &RuleSet, record: &HostRecord, asked: &Request) -> Option<
             bmc.unwrap_or_default()
         ));
     }
-    // One from before the host's state has failed, or was kept for later.
-    let running = record.request(asked.kind).filter(|_| state.is_within("Maintenance") || record.instance.is_some());
+    // In any other state, an open request has failed or was kept for later.
+    if record.instance.is_none() && !rules.is_for(Purpose::PowerOperation, state) {
+        return None;
+    }
+    let running = record.request(asked.kind);
     let other = running.filter(|running| record.instance.is_none() || running.is_approved())?.argument("operation")?;
     (Some(other) != asked.argument("operation"))
         .then(|| format!("has not finished `{other}`: wait for that, or withdraw the request `maintenance`"))

@@ -8,6 +8,7 @@ use fleet::{
     network::{generated_links, unconfirmed_network},
 };
 use proto::MachineId;
+use rules::{Purpose, RuleSet};
 use store::{StoreError, Tx};
 use types::Timestamp;
 
@@ -22,6 +23,7 @@ const MAX_KEPT: usize = 256;
 /// Refuses to replace the update of an instance by these interfaces.
 pub(super) fn check_replacement(
     record: &HostRecord,
+    rules: &RuleSet,
     instance: &Instance,
     interfaces: &[InstanceInterface],
     has_segment_service: bool,
@@ -39,7 +41,7 @@ pub(super) fn check_replacement(
     // The service prepares segments before an update is promoted, and removes the former ones once it is confirmed.
     let is_promoted = instance.network_update.as_ref().is_some_and(|update| update.stage == UpdateStage::Promoted);
     let is_ending = unconfirmed_network(record).is_none() || has_begun_removal(record);
-    let are_all_prepared = is_promoted && !is_ending && !awaits_preparation(record);
+    let are_all_prepared = is_promoted && !is_ending && !awaits_preparation(record, rules);
     let prepared = if are_all_prepared { &kept } else { &instance.interfaces };
     if generated_links(interfaces).any(|link| generated_links(prepared).all(|known| known != link)) {
         return refuse("and these interfaces need new segments: take it back, or wait for its end");
@@ -53,10 +55,10 @@ fn has_begun_removal(record: &HostRecord) -> bool {
 }
 
 /// Whether the segments of an update that was replaced early may never have been prepared.
-fn awaits_preparation(record: &HostRecord) -> bool {
-    let state = record.life.state.as_str();
-    state == "Assigned/Ready"
-        || state.ends_with("/WaitingForNetworkSegmentToBeReady")
+fn awaits_preparation(record: &HostRecord, rules: &RuleSet) -> bool {
+    let state = &record.life.state;
+    rules.is_for(Purpose::InUse, state)
+        || rules.is_for(Purpose::SegmentWait, state)
         || record.work.iter().any(|order| order.line.name == PREPARE_SEGMENTS)
 }
 

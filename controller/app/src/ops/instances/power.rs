@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use fleet::{HostRecord, Instance, Request, RequestKind};
 use proto::forge;
+use rules::Purpose;
 use store::Tx;
 use types::Timestamp;
 
@@ -31,7 +32,8 @@ impl Operations {
         if instance.deletion_requested_at.is_some() {
             return refuse("is being deleted");
         }
-        if state.as_str() != "Assigned/Ready" && !state.is_within("Assigned/NetworkConfigUpdate") {
+        let rules = self.queries.rules().of(&record);
+        if !rules.is_for(Purpose::InUse, state) && !rules.is_for(Purpose::NetworkUpdate, state) {
             return refuse("cannot be restarted while the site works on its host: try again later");
         }
         let asked = |kind| Request { kind, at: now, author: caller.name(), arguments: BTreeMap::new() };
@@ -54,7 +56,6 @@ impl Operations {
         }
         // Each of the others restarts the host.
         if causes.is_empty() {
-            let rules = self.queries.rules().of(&record);
             if !rules.states().any(|state| rules.state_reads(state, "instance.reboot_requested")) {
                 return refuse("cannot be restarted until the site's operators have run `sitectl rules upgrade`");
             }

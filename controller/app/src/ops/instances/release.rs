@@ -2,7 +2,7 @@
 
 use fleet::{AppliedReport, ApplyMode, Host};
 use proto::forge;
-use rules::Prevented;
+use rules::{Prevented, Purpose};
 use types::{HealthAlert, HealthReport, Timestamp};
 
 use super::lookup::known_instance;
@@ -13,9 +13,8 @@ use crate::ops::{
     fields::{check_description, instance_id},
 };
 
-/// Source and probe of the alert about an issue that a tenant reports with a release.
+/// The source of the alert about an issue that a tenant reports with a release.
 const ISSUE_SOURCE: &str = "tenant-reported-issue";
-const ISSUE_PROBE: &str = "TenantReportedIssue";
 
 impl Operations {
     /// Records that the tenant releases the instance. It keeps its addresses until every DPU of the host has confirmed
@@ -70,7 +69,8 @@ impl Operations {
                 forge::IssueCategory::try_from(issue.category).unwrap_or_default().as_str_name().to_lowercase();
             let heading = format!("{} reported an issue ({category}) with instance {id}", instance.tenant);
             let parts = [heading, issue.summary, issue.details].into_iter().filter(|part| !part.is_empty());
-            let report = issue_report(parts.collect::<Vec<_>>().join(": "), classes, now);
+            let probe = rules.purposes().name_to_raise(Purpose::TenantIssue);
+            let report = issue_report(probe, parts.collect::<Vec<_>>().join(": "), classes, now);
             tx.put_health_report(&instance.host, &report).await?;
         }
         tx.describe(format!("released instance {}", instance.id_and_name()));
@@ -78,9 +78,9 @@ impl Operations {
     }
 }
 
-fn issue_report(message: String, classifications: Vec<String>, now: Timestamp) -> AppliedReport {
+fn issue_report(probe: &str, message: String, classifications: Vec<String>, now: Timestamp) -> AppliedReport {
     let alert = HealthAlert {
-        id: ISSUE_PROBE.to_owned(),
+        id: probe.to_owned(),
         in_alert_since: Some(now),
         message,
         classifications,

@@ -21,10 +21,12 @@ use crate::{
     ops::{
         caller::{Caller, Permission},
         context::Operations,
-        error::{OpError, invalid},
+        detailed_error::{DetailedError, invalid_field},
+        error::OpError,
         fields::{check_metadata, instance_id, optional_version},
         networks::limits::check_size,
         restore::fencing::fenced_addresses,
+        tenant_name::TenantName,
     },
 };
 
@@ -32,15 +34,15 @@ impl Operations {
     /// Records a changed config. A changed network becomes a network update: its new addresses are allocated at once,
     /// in addition to the current ones; the rules activate the update and release the former addresses. It replaces
     /// an update that is under way.
-    pub async fn update_instance(
+    pub async fn update_instance_detailed(
         &self,
         caller: &Caller,
         request: forge::InstanceConfigUpdateRequest,
-    ) -> Result<forge::Instance, OpError> {
+    ) -> Result<forge::Instance, DetailedError> {
         caller.require(Permission::ManageInstances)?;
         let id = instance_id("instance_id", request.instance_id.as_ref())?;
         let wanted_version = optional_version("if_version_match", request.if_version_match.as_deref())?;
-        let mut config = request.config.ok_or_else(|| invalid("config", "is missing"))?;
+        let mut config = request.config.ok_or_else(|| invalid_field("config", "is missing"))?;
         if let Some(own) = caller.tenant() {
             let site = self.store.cached().await?;
             let record = site.host_of_instance(id).and_then(|host| site.host(&host));
@@ -48,7 +50,7 @@ impl Operations {
             scope_config(caller, &mut config, present.map(|instance| &instance.config))?;
         }
         let tenant = check_config(&config)?;
-        let network = &config.network.clone().ok_or_else(|| invalid("config.network", "is missing"))?;
+        let network = &config.network.clone().ok_or_else(|| invalid_field("config.network", "is missing"))?;
         let metadata = request.metadata.map(check_metadata).transpose()?;
         let site = &*self.active_network()?;
         let now = Timestamp::now();
@@ -63,7 +65,7 @@ impl Operations {
             && (changed || normalized.is_err())
         {
             let why = format!("instance {id} is at config version {}, not {wanted}", instance.config_version);
-            return Err(OpError::FailedPrecondition(why));
+            return Err(OpError::FailedPrecondition(why).into());
         }
         normalized?;
         let mut prefixes = requested_prefixes(network);
@@ -78,7 +80,7 @@ impl Operations {
             let wanted = self.admitted_interfaces(network, &vpcs, &tenant, &record, &present)?;
             let in_use = &fenced_addresses(&self.store);
             let wanted = Wanted { interfaces: &wanted, present: &present, spared: &[], in_use };
-            let interfaces = allocate_sparing(&mut tx, site, &vpcs, id, wanted, now).await?;
+            let interfaces = allocate_sparing(&mut tx, site, &vpcs, id, wanted, now).await.map_err(OpError::from)?;
             let differs = interfaces != instance.target_interfaces();
             replaces_update = differs && instance.network_update.is_some();
             if replaces_update {
@@ -136,14 +138,14 @@ impl Operations {
         &self,
         tx: &mut store::Tx,
         config: &mut forge::InstanceConfig,
-        tenant: &str,
+        tenant: &TenantName,
         instance: &Instance,
-    ) -> Result<(), OpError> {
+    ) -> Result<(), DetailedError> {
         if instance.deletion_requested_at.is_some() {
-            return Err(OpError::FailedPrecondition(format!("instance {} is being deleted", instance.id)));
+            return Err(OpError::FailedPrecondition(format!("instance {} is being deleted", instance.id)).into());
         }
-        if tenant != instance.tenant {
-            return Err(invalid("config.tenant.tenant_organization_id", "must stay as it is"));
+        if !tenant.is(&instance.tenant) {
+            return Err(invalid_field("config.tenant.tenant_organization_id", "must stay as it is"));
         }
         keep_unsent_os(config, instance);
         normalize_os(config, Some(&instance.config))?;

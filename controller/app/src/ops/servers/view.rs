@@ -17,6 +17,7 @@
 
 use fleet::{Instance, InstanceInterface, SiteCache};
 use proto::{MachineId, forge::TenantState, tenants::Server};
+use rules::Purpose;
 use types::Timestamp;
 
 use super::labels::{IMAGE_NAME, is_reserved, label};
@@ -41,7 +42,7 @@ impl Operations {
         let tenant_status = status.tenant.unwrap_or_default();
         let rules = self.queries.rules().of(&record);
         let power = Power::of(&record, &rules, Timestamp::now());
-        let is_host_at_rest = record.life.state.as_str() == "Assigned/Ready";
+        let is_host_at_rest = rules.is_for(Purpose::InUse, &record.life.state);
         let addresses = instance.interfaces.iter().flat_map(InstanceInterface::addresses);
         let labels = instance.metadata.labels.iter().filter(|label| !is_reserved(&label.key));
         Some(Server {

@@ -108,6 +108,8 @@ impl Documents {
         let checked = app::load_pack_files(files.collect()).and_then(|rules| {
             let proofs = app::Proofs::of(&rules);
             warnings = proofs.warnings();
+            // A missing purpose belongs to no file, and would mark whichever is open. `rules check` names it.
+            warnings.retain(|warning| !warning.place.file.is_empty());
             proofs.check(&rules)
         });
         let faults = checked.err().filter(|_| !sources.is_empty()).unwrap_or_default().diagnostics;

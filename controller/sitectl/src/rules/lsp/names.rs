@@ -4,7 +4,7 @@
 use std::{collections::BTreeMap, ops::Range, path::PathBuf, time::Duration};
 
 use app::{ActionEntry, action_dictionary};
-use rules::{Area as _, Dpu, Fact, FactType, fact_dictionary};
+use rules::{Area as _, Dpu, Fact, FactType, Purpose, PurposeKind, fact_dictionary};
 
 use super::{
     syntax::{Context, declarations},
@@ -70,6 +70,16 @@ fn argument(verb: &str, number: usize, first: &str, key: &str, sources: &Sources
         ("with_dpus", 0, _) => &["dpu_report"],
         ("judged_by", 0, _) => &["report"],
         ("steps" | "note" | "timeout" | "limit", 0, _) => &[verb],
+        ("purpose", 0, _) => {
+            return Purpose::all()
+                .map(|purpose| Name::new(purpose.name(), NameKind::Value, purpose.meaning()))
+                .collect();
+        }
+        ("purpose", 1, _) => match Purpose::all().find(|purpose| purpose.name() == first).map(Purpose::kind) {
+            Some(PurposeKind::Probe) => &["probe"],
+            Some(PurposeKind::Classification) => &["classification"],
+            _ => STATES,
+        },
         ("note", 1, _) => return values_of_note(first, sources),
         ("action", 0, _) => {
             return action_dictionary()

@@ -28,6 +28,10 @@ pub(super) const ALONE: Vocabulary = &[
     ("note(\"name\", [\"value\"])", "Declares a note with its values."),
     ("report(\"name\")", "A health report of the host, composed of parts."),
     ("dpu_report(\"name\")", "A health report of each DPU, composed of parts."),
+    (
+        "purpose(\"name\", [\"Path\", \"Group/*\"])",
+        "Tells the controller what states, probes or classifications are for.",
+    ),
     ("judged_by(\"report\")", "The report whose alerts count for `prevents`."),
     ("no_sla_while(|h| …)", "Suspends time limits."),
     ("tenant_sees(\"Word\", |h| …)", "The status that a tenant sees, from the first line that holds."),

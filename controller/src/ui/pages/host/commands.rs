@@ -4,6 +4,7 @@ use app::{Trouble, facts::AGENT_SOURCE};
 use fleet::{AppliedReport, HELD_SOURCE, HostRecord};
 use maud::{Markup, html};
 use proto::site::HostDetail;
+use rules::{Purpose, Purposes};
 
 use crate::ui::command::Command;
 
@@ -49,7 +50,22 @@ pub(super) fn suggestions(record: &HostRecord, detail: &HostDetail, trouble: Opt
     all
 }
 
-pub(super) fn html(host: &str, suggestions: &[Suggestion]) -> Markup {
+/// Returns the command that takes a host out of service, with the pack's names for that.
+pub(super) fn planned_work(host: &str, purposes: &Purposes) -> Suggestion {
+    let command = Command::new("health insert")
+        .argument(host)
+        .words("--probe")
+        .argument(purposes.name_to_raise(Purpose::PlannedWork))
+        .words("--classification")
+        .argument(purposes.name_to_raise(Purpose::OutOfService))
+        .words("--classification")
+        .argument(purposes.name_to_raise(Purpose::NoPaging))
+        .words("--for 4h");
+    (command, "Mark it as planned work, so that nobody is paged; add a note with --message")
+}
+
+pub(super) fn html(host: &str, suggestions: &[Suggestion], planned_work: &Suggestion) -> Markup {
+    let (mark_as_planned, caption) = planned_work;
     let of_host = |words| Command::new(words).argument(host);
     html! {
         div { @for (command, purpose) in suggestions { (command.html(purpose)) } }
@@ -58,9 +74,7 @@ pub(super) fn html(host: &str, suggestions: &[Suggestion]) -> Markup {
             summary { "More commands" }
             (of_host("host show").words("--bmc --ask").html("Read its BMCs now"))
             (of_host("host power").words("cycle").html("Power-cycle it; a tenant's host needs --force"))
-            (of_host("health insert")
-                .words("--probe Maintenance --classification PreventAllocations --classification SuppressExternalAlerting --for 4h")
-                .html("Mark it as planned work, so that nobody is paged; add a note with --message"))
+            (mark_as_planned.html(caption))
             (of_host("dpu quarantine").html("Block all its traffic"))
             (of_host("host request").words("host_reprovision").html("Update its firmware"))
             (of_host("host request").words("decommission").html("Decommission it"))

@@ -77,6 +77,8 @@ pub(super) struct HostPage {
     validation: Option<proto::site::ValidationRun>,
     #[serde(skip)]
     commands: Vec<commands::Suggestion>,
+    #[serde(skip)]
+    planned_work: commands::Suggestion,
 }
 
 pub(super) async fn load(sources: &PageSources, name: &str) -> Result<HostPage, Status> {
@@ -115,13 +117,13 @@ pub(super) async fn load(sources: &PageSources, name: &str) -> Result<HostPage, 
     detail.alerts.truncate(MAX_ALERTS);
     let trouble = Trouble::of(&summary);
     let read = match sources.site.bmc_query() {
-        Some(query) => sources.bmc_readings.of(query, &record).await,
+        Some(query) => sources.bmc_readings.of(query, &record, &rules).await,
         None => None,
     };
     Ok(HostPage {
         verdict: verdict(&explanation),
         trouble,
-        planned: is_planned(&summary, &record),
+        planned: is_planned(&summary, &record, &rules),
         machine: machine::Machine::new(&record, detail.hardware.as_ref(), read),
         instance_name: record.instance.as_ref().map(|instance| instance.metadata.name.clone()).unwrap_or_default(),
         tenant: record.instance.as_ref().map(|instance| instance.tenant.clone()).unwrap_or_default(),
@@ -130,6 +132,7 @@ pub(super) async fn load(sources: &PageSources, name: &str) -> Result<HostPage, 
         dpus: detail.dpus.drain(..).map(|status| dpus::DpuCard::new(status, &record)).collect(),
         timeline: timeline::entries(&summary, history.into_inner(), actions, &detail.alerts, &rules, now),
         commands: commands::suggestions(&record, &detail, trouble),
+        planned_work: commands::planned_work(&record.host.name, rules.purposes()),
         wipes,
         console: console_tail(sources, &record).await?,
         parts: sources.packs.switches().sensors.then(|| sensors::PartFaults::of(&record)),
@@ -175,7 +178,7 @@ impl View for HostPage {
             div.columns.three {
                 section { h2 { "Host" } (self.facts(now)) }
                 section { h2 { "Machine" } (self.machine.html(self.wipes.first(), now)) }
-                section { h2 { "Commands" } (commands::html(&self.summary.name, &self.commands)) }
+                section { h2 { "Commands" } (commands::html(&self.summary.name, &self.commands, &self.planned_work)) }
             }
             div {
                 @if !self.detail.alerts.is_empty() {
@@ -289,7 +292,6 @@ async fn console_tail(sources: &PageSources, record: &fleet::HostRecord) -> Resu
     }
     let request = as_viewer(proto::site::HostRef { host: record.host.id.to_string() });
     let text = sources.site.get_host_console_log(request).await?.into_inner().text;
-    let lines: Vec<String> =
-        text.lines().rev().take(LINES).map(|line| line.chars().take(LINE_LENGTH).collect()).collect();
+    let lines: Vec<String> = text.lines().rev().take(LINES).map(|line| types::first_chars(line, LINE_LENGTH)).collect();
     Ok(Vec::from_iter(lines.into_iter().rev()).join("\n"))
 }
