@@ -67,7 +67,9 @@ pub(crate) async fn run(
                 let held = explained.held.filter(|held| held.interlock == request.interlock).ok_or_else(|| {
                     Failure::Refused(format!("the interlock `{}` does not hold {}", request.interlock, explained.host))
                 })?;
-                terminal::confirm(&format!("This lets {} happen to {}", held.action, whose(&held)), &held.host)?;
+                let reason = one_line(&held.reason);
+                let warning = format!("{reason}\nThis lets {} happen to {}", held.action, whose(&held));
+                terminal::confirm(&warning, &held.host)?;
                 (request.host, request.action) = (explained.machine_id, held.action);
             }
             let held = controller.site.pass_interlock(request).await.map_err(failure)?.into_inner();

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use fleet::UnknownHost;
+use fleet::{UnknownHost, UnreadableFinding};
 
 /// Why a call to the store failed.
 #[derive(Debug, Clone, thiserror::Error)]
@@ -144,6 +144,12 @@ impl StoreError {
     /// [`StoreError::Taken`].
     pub fn taken(what: &'static str, id: impl fmt::Display) -> Self {
         Self::Taken { what, id: id.to_string() }
+    }
+}
+
+impl From<UnreadableFinding> for StoreError {
+    fn from(finding: UnreadableFinding) -> Self {
+        Self::Unreadable { column: finding.name, fault: "`sitectl host explain` names the way out".to_owned() }
     }
 }
 

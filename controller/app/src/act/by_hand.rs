@@ -9,6 +9,7 @@ use super::{
     registry::{Kind, spec},
     remote::{PowerWork, Remote, factory_reset_of},
 };
+use crate::findings::FACTORY_RESET;
 
 /// Records that an operator has done for this machine what its BMC could not. False if no such action has failed in the
 /// host's current state, or if a person cannot do it.
@@ -26,6 +27,8 @@ pub(crate) async fn done_by_hand(
     match work {
         PowerWork::FactoryResetBmc if *machine == record.host.id => {}
         PowerWork::FactoryResetNextBmc => {
+            // A list that cannot be read must not be replaced.
+            FACTORY_RESET.read(record)?;
             let done = Finding::new(FindingId::FACTORY_RESET, factory_reset_of(record, machine), now);
             tx.put_finding(&record.host.id, &done).await?;
         }

@@ -8,7 +8,7 @@ use types::Timestamp;
 
 use super::{
     marks::Marks,
-    notes::{Known, Note as _, Reading, address_of, machine_in},
+    notes::{DOUBT, IDENTITY, Known, Reading, address_of, machine_in},
     standing::Standing,
 };
 
@@ -26,14 +26,14 @@ pub(crate) async fn note_description(
         let Some(before) = Standing::of(record, machine) else { continue };
         let is_moved = before.address != address_of(bmc);
         if is_moved && before.known.is_none() {
-            tx.put_finding(machine, &Known::described(record, machine, before.bmc).finding(now)).await?;
+            tx.put_finding(machine, &IDENTITY.finding(&Known::described(record, machine, before.bmc), now)).await?;
         }
         match before.reading {
             Some(_) if is_moved => {
                 tx.remove_finding(machine, FindingId::BMC_DOUBT).await?;
             }
             Some((reading, _)) if before.bmc != bmc => {
-                tx.put_finding(machine, &Reading { tries: 0, ..reading }.finding(now)).await?;
+                tx.put_finding(machine, &DOUBT.finding(&Reading { tries: 0, ..reading }, now)).await?;
             }
             _ => {}
         }
@@ -50,10 +50,15 @@ pub(crate) async fn note_new_key(
     now: Timestamp,
 ) -> Result<(), StoreError> {
     let Some((_, bmc)) = machine_in(record, machine) else { return Ok(()) };
-    let known = Known::of(record, machine).map_or_else(|| Known::described(record, machine, bmc), |(known, _)| known);
+    // A finding that cannot be read stays, and keeps the BMC in doubt by itself.
+    let Ok(stored) = IDENTITY.read_for(record, machine) else { return Ok(()) };
+    let known = stored.map_or_else(|| Known::described(record, machine, bmc), |stored| stored.value);
     let reset_at = Some(address_of(bmc)).filter(|address| is_expected && known.address == *address);
-    tx.put_finding(machine, &Known { address: String::new(), reset_at, ..known }.finding(now)).await?;
-    tx.remove_finding(machine, FindingId::BMC_DOUBT).await.map(drop)
+    tx.put_finding(machine, &IDENTITY.finding(&Known { address: String::new(), reset_at, ..known }, now)).await?;
+    if DOUBT.read_for(record, machine).is_ok() {
+        tx.remove_finding(machine, FindingId::BMC_DOUBT).await?;
+    }
+    Ok(())
 }
 
 /// An operator says that the BMCs in doubt are this host's. What they show is expected from now on.
@@ -67,7 +72,7 @@ pub(crate) async fn accept(tx: &mut Tx, record: &HostRecord, now: Timestamp) -> 
             Some(shown) => Known::shown(standing.address.clone(), shown, Marks::default()),
             None => Known::described(record, machine, standing.bmc),
         };
-        tx.put_finding(machine, &known.finding(now)).await?;
+        tx.put_finding(machine, &IDENTITY.finding(&known, now)).await?;
         tx.remove_finding(machine, FindingId::BMC_DOUBT).await?;
         tx.remove_finding(machine, rules::Bmc::vendor).await?;
     }

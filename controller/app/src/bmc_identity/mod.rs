@@ -16,5 +16,6 @@ mod reading;
 mod standing;
 
 pub(crate) use changes::{accept, note_description, note_new_key};
+pub(crate) use notes::{DOUBT, IDENTITY};
 pub(crate) use reading::verify;
 pub(crate) use standing::{doubt, is_due, is_known_by};

@@ -1,10 +1,9 @@
 //! The two findings about a machine's identity. They are JSON text, which is the smallest form in the cache.
 
 use bmc::Access;
-use fleet::{Finding, FindingId, HostRecord};
+use fleet::{FindingId, HostRecord, TypedFinding};
 use proto::MachineId;
-use serde::{Deserialize, Serialize, de::DeserializeOwned};
-use types::Timestamp;
+use serde::{Deserialize, Serialize};
 
 use super::marks::Marks;
 
@@ -40,7 +39,7 @@ pub(super) enum Source {
 /// A machine as the site knows it.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-pub(super) struct Known {
+pub(crate) struct Known {
     /// Where its BMC is trusted to be; empty after a change of its key.
     pub(super) address: String,
     pub(super) marks: Marks,
@@ -67,7 +66,7 @@ impl Known {
 /// The readings of a BMC in doubt.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-pub(super) struct Reading {
+pub(crate) struct Reading {
     pub(super) address: String,
     /// Its last answer.
     pub(super) shown: Option<Marks>,
@@ -76,25 +75,8 @@ pub(super) struct Reading {
     pub(super) tries: u32,
 }
 
-/// What is stored as a finding.
-pub(super) trait Note: Serialize + DeserializeOwned {
-    const ID: FindingId;
+/// The finding that stores which machine a BMC is known to have.
+pub(crate) const IDENTITY: TypedFinding<Known> = TypedFinding::text(FindingId::BMC_IDENTITY);
 
-    /// That of a machine, with the time at which it was stored.
-    fn of(record: &HostRecord, machine: &MachineId) -> Option<(Self, Timestamp)> {
-        let finding = record.finding(machine, Self::ID)?;
-        Some((serde_json::from_str(finding.value.as_str()?).ok()?, finding.at))
-    }
-
-    fn finding(&self, at: Timestamp) -> Finding {
-        Finding::new(Self::ID, serde_json::to_string(self).ok(), at)
-    }
-}
-
-impl Note for Known {
-    const ID: FindingId = FindingId::BMC_IDENTITY;
-}
-
-impl Note for Reading {
-    const ID: FindingId = FindingId::BMC_DOUBT;
-}
+/// The finding that stores the readings of a BMC in doubt.
+pub(crate) const DOUBT: TypedFinding<Reading> = TypedFinding::text(FindingId::BMC_DOUBT);

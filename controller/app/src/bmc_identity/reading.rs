@@ -11,7 +11,7 @@ use types::Timestamp;
 
 use super::{
     marks::Marks,
-    notes::{Known, Note as _, Reading},
+    notes::{DOUBT, IDENTITY, Known, Reading},
     standing::Standing,
 };
 
@@ -49,7 +49,7 @@ pub(crate) async fn verify(
         let (mut tx, now) = (store.write().await?, Timestamp::now());
         match outcome {
             Outcome::Trusted(known) => {
-                tx.put_finding(machine, &known.finding(now)).await?;
+                tx.put_finding(machine, &IDENTITY.finding(&known, now)).await?;
                 if current.finding(machine, FindingId::BMC_DOUBT).is_some() {
                     tx.remove_finding(machine, FindingId::BMC_DOUBT).await?;
                 }
@@ -61,7 +61,7 @@ pub(crate) async fn verify(
                     // No other fact of a BMC is kept without being read again.
                     tx.remove_finding(machine, rules::Bmc::vendor).await?;
                 }
-                tx.put_finding(machine, &reading.finding(now)).await?;
+                tx.put_finding(machine, &DOUBT.finding(&reading, now)).await?;
             }
         }
         tx.commit().await?;

@@ -3,13 +3,13 @@
 use std::{fmt, time::Duration};
 
 use bmc::{Access, Nameplate};
-use fleet::{FindingId, HostRecord};
+use fleet::{FindingId, HostRecord, UnreadableFinding};
 use proto::MachineId;
 use types::Timestamp;
 
 use super::{
     marks::Marks,
-    notes::{Known, Note as _, Reading, Source, address_of, machine_in},
+    notes::{DOUBT, IDENTITY, Known, Reading, Source, address_of, machine_in},
 };
 
 /// The time between two readings of a BMC. It doubles with each.
@@ -27,11 +27,15 @@ pub(crate) struct Doubt {
     expected: Marks,
     shown: Option<Marks>,
     fault: String,
+    unreadable: Option<UnreadableFinding>,
 }
 
 impl fmt::Display for Doubt {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { machine, address, expected, fault, .. } = self;
+        if let Some(unreadable) = &self.unreadable {
+            return write!(f, "the BMC at {address} is not known to be that of {machine}: {unreadable}");
+        }
         if let Some(shown) = &self.shown {
             let (expected, shown) = (expected.compared_with(shown), shown.compared_with(expected));
             return write!(f, "{machine} has {expected}, but the BMC at {address} shows {shown}");
@@ -53,12 +57,14 @@ pub(super) struct Standing<'a> {
 }
 
 impl<'a> Standing<'a> {
-    /// `None` for a machine without a BMC.
+    /// `None` for a machine without a BMC, or with a finding about its identity that cannot be read.
     pub(super) fn of(record: &'a HostRecord, machine: &'a MachineId) -> Option<Self> {
         let (name, bmc) = machine_in(record, machine)?;
         let address = Some(address_of(bmc)).filter(|address| !address.is_empty())?;
-        let reading = Reading::of(record, machine).filter(|(reading, _)| reading.address == address);
-        Some(Self { record, machine, name, bmc, address, known: Known::of(record, machine), reading })
+        let known = IDENTITY.read_for(record, machine).ok()?.map(|found| (found.value, found.at));
+        let reading = DOUBT.read_for(record, machine).ok()?.map(|found| (found.value, found.at));
+        let reading = reading.filter(|(reading, _)| reading.address == address);
+        Some(Self { record, machine, name, bmc, address, known, reading })
     }
 
     /// The machine as it was known before its address or key changed, if one has.
@@ -108,13 +114,14 @@ impl<'a> Standing<'a> {
             expected: self.expected(),
             shown: self.shown().cloned(),
             fault: self.reading.as_ref().map(|(reading, _)| reading.fault.clone()).unwrap_or_default(),
+            unreadable: None,
         })
     }
 
     pub(super) fn is_due(&self, now: Timestamp) -> bool {
         let retry = self.record.finding(&self.record.host.id, FindingId::BMC_RETRY);
         let has_rested = |tries: u32, at: Timestamp, limit: Duration| {
-            let rest = |doublings: u32| FIRST_REST.saturating_mul(2_u32.saturating_pow(doublings)).min(limit);
+            let rest = |doublings: u32| types::doubled_pause(FIRST_REST, doublings, limit);
             now.since(at) >= tries.checked_sub(1).map_or(Duration::ZERO, rest)
                 || retry.is_some_and(|retry| retry.at > at)
         };
@@ -130,7 +137,19 @@ impl<'a> Standing<'a> {
 
 /// Why a change may not go to the BMC of this host or DPU; `None` if it may.
 pub(crate) fn doubt(record: &HostRecord, machine: &MachineId) -> Option<Doubt> {
-    Standing::of(record, machine)?.doubt()
+    if let Some(standing) = Standing::of(record, machine) {
+        return standing.doubt();
+    }
+    let unreadable = IDENTITY.read_for(record, machine).err().or(DOUBT.read_for(record, machine).err())?;
+    let (name, bmc) = machine_in(record, machine)?;
+    Some(Doubt {
+        machine: name.to_owned(),
+        address: address_of(bmc),
+        expected: Marks::default(),
+        shown: None,
+        fault: String::new(),
+        unreadable: Some(unreadable),
+    })
 }
 
 /// Whether one of these machines has a BMC to be read: at first contact, after a change of its address or key, or again.
@@ -142,7 +161,7 @@ pub(crate) fn is_due(record: &HostRecord, machines: &[MachineId], now: Timestamp
 pub(crate) fn is_known_by(record: &HostRecord, plate: &Nameplate) -> bool {
     let shown = Marks::shown(plate.clone());
     record.machines().any(|machine| {
-        Known::of(record, machine).is_some_and(|(known, _)| known.marks.are_in(&shown))
+        matches!(IDENTITY.read_for(record, machine), Ok(Some(known)) if known.value.marks.are_in(&shown))
             || Marks::described(record, machine).are_in(&shown)
     })
 }

@@ -1,50 +1,33 @@
 //! Facts about decommissioning: which MACs may still get DHCP addresses, and which BMCs are not yet at factory
 //! settings.
 
-use std::collections::BTreeMap;
-
-use fleet::{ActionStatus, FindingId, HostRecord};
-use serde::{Deserialize, Serialize};
+use fleet::{ActionStatus, HostRecord};
 use types::Timestamp;
 
-use super::{findings::Findings, journal};
-use crate::{act, management::exploration_suppression};
-
-/// What was reported about a MAC address since its host's decommissioning began.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(untagged)]
-pub(crate) enum DhcpReport {
-    /// A DHCP server refused it an address, at this time in microseconds.
-    Refused(u64),
-    /// It never uses DHCP.
-    Unused {
-        /// Why.
-        reason: String,
-        /// Who reported it.
-        by: String,
-    },
-}
-
-/// Reports about MAC addresses, by address.
-pub(crate) type DhcpReports = BTreeMap<String, DhcpReport>;
+use super::journal;
+use crate::{
+    act,
+    findings::{DHCP_REPORTS, DhcpReport, FACTORY_RESET},
+    management::exploration_suppression,
+};
 
 /// The area `decommission`, from findings about reset BMCs and refused MACs. A refusal from before the suppression was
 /// requested does not count.
-pub(super) fn decommission(record: &HostRecord, found: &Findings<'_>) -> rules::Decommission {
+pub(super) fn decommission(record: &HostRecord) -> rules::Decommission {
     let (host, dpus) = (&record.host, &record.dpus);
     let known = |macs: Vec<&String>| macs.into_iter().filter(|mac| !mac.is_empty()).cloned().collect::<Vec<_>>();
     let oob_macs = known(host.oob_macs.iter().flatten().chain(dpus.iter().map(|dpu| &dpu.oob_mac)).collect());
     let bmc_macs = known([&host.bmc.mac].into_iter().chain(dpus.iter().map(|dpu| &dpu.bmc.mac)).collect());
-    let words: DhcpReports = found.value(FindingId::DHCP_ACKNOWLEDGED);
+    let reports = DHCP_REPORTS.of(record).map(|reports| reports.value.by_mac()).unwrap_or_default();
     let pending = |macs: &[String], asked: Option<Timestamp>| {
-        let is_pending = |mac: &&String| match (words.get(*mac), asked) {
+        let is_pending = |mac: &&String| match (reports.get(*mac), asked) {
             (Some(DhcpReport::Unused { .. }), _) => false,
             (Some(DhcpReport::Refused(at)), Some(asked)) => *at < asked.micros(),
             _ => true,
         };
         macs.iter().filter(is_pending).cloned().collect()
     };
-    let reset: Vec<String> = found.value(FindingId::FACTORY_RESET);
+    let reset = FACTORY_RESET.of(record).map(|reset| reset.value).unwrap_or_default();
     let machines = [(&host.id, &host.bmc)].into_iter().chain(dpus.iter().map(|dpu| (&dpu.id, &dpu.bmc)));
     let to_reset = machines.filter(|(_, bmc)| !bmc.url.is_empty()).map(|(id, _)| id.to_string());
     let (oob_macs_unknown, bmc_macs_unknown) = unknown_macs(record);
@@ -62,7 +45,7 @@ pub(super) fn decommission(record: &HostRecord, found: &Findings<'_>) -> rules::
 
 /// The out-of-band MACs, and the BMC MACs, that have not been seen without an address yet.
 pub(crate) fn pending_macs(record: &HostRecord) -> (Vec<String>, Vec<String>) {
-    let facts = decommission(record, &Findings::of(record, &record.host.id));
+    let facts = decommission(record);
     (facts.oob_macs_pending, facts.bmc_macs_pending)
 }
 

@@ -27,7 +27,7 @@ use self::findings::Findings;
 use crate::{act, supernics::Locks};
 
 pub use compact::compact;
-pub(crate) use decommission::{DhcpReport, DhcpReports, pending_macs, unknown_macs};
+pub(crate) use decommission::{pending_macs, unknown_macs};
 pub(crate) use findings::finding_of;
 pub(crate) use hardware::{is_cleaning_due, serial_mismatch, with_hardware_faults};
 pub(crate) use installation::{agent_relays_boots, boots_without_dpus, is_boot_interface};
@@ -114,7 +114,7 @@ pub fn snapshot(record: &HostRecord, site: &rules::Site, now: Timestamp) -> rule
         infiniband: Standing::of(record, site).as_ref().map(Standing::facts).unwrap_or_default(),
         attestation: evidence::attestation(record, site, found.area()),
         firmware: machines::firmware(record, &found),
-        decommission: decommission::decommission(record, &found),
+        decommission: decommission::decommission(record),
         credentials: machines::credentials(&found),
         health: machines::host_health(record),
         site: site.at(now.micros()),

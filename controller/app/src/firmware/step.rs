@@ -1,6 +1,7 @@
 //! The current step of a host's or DPU's firmware update, as it is stored between evaluations. Pure.
 
 use bmc::Class;
+use fleet::{FindingId, TypedFinding};
 use rules::UpdatePhase;
 use serde::{Deserialize, Serialize};
 
@@ -19,6 +20,9 @@ pub struct UpdateStep {
 }
 
 impl UpdateStep {
+    /// The finding that stores a host's step.
+    pub(crate) const FINDING: TypedFinding<Self> = TypedFinding::plain(FindingId::FIRMWARE_STEP);
+
     /// The component's entry in the catalogue, if it still exists.
     pub fn component<'c>(&self, catalogue: &'c Catalogue) -> Option<&'c Component> {
         let entry = catalogue.host(self.vendor, &self.model)?;
@@ -39,4 +43,9 @@ pub(crate) struct DpuUpdate {
     pub began: u64,
     /// Path of the BMC's task, once that is known.
     pub task: Option<String>,
+}
+
+impl DpuUpdate {
+    /// The finding that stores a DPU's update. Its value is `None` once the update has ended.
+    pub(crate) const FINDING: TypedFinding<Option<Self>> = TypedFinding::plain(FindingId::FIRMWARE_STEP);
 }

@@ -82,8 +82,13 @@ fn shown(port: &Port, state: PortState) -> FabricPort {
 /// Why a host's quarantine is not in effect on InfiniBand yet; empty if it is.
 #[must_use]
 pub fn quarantine_wait(record: &HostRecord) -> String {
-    let ports = record.host.quarantine.as_ref().map(|_| HostPorts::of(record).ports).unwrap_or_default();
-    match ports.iter().filter(|port| port.keys().next().is_some()).count() {
+    if record.host.quarantine.is_none() {
+        return String::new();
+    }
+    let Ok(stored) = HostPorts::FINDING.read_or_default(record) else {
+        return "the repair of the stored InfiniBand ports, without which the fabric cannot confirm it".to_owned();
+    };
+    match stored.ports.iter().filter(|port| port.keys().next().is_some()).count() {
         0 => String::new(),
         count => format!("the fabric to show {count} InfiniBand ports outside their partitions"),
     }

@@ -16,7 +16,7 @@ use std::fmt;
 use fleet::{HostRecord, Outcome};
 use proto::site;
 
-use super::tenancy::Tenancy;
+use super::{tenancy::Tenancy, unreadable::Unreadable};
 
 /// One of the questions that are asked before a machine is changed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -24,7 +24,7 @@ use super::tenancy::Tenancy;
 pub enum Interlock {
     /// Does a tenant have the host, and has nobody asked for this?
     Tenant,
-    /// May the host have a tenant that the database does not know?
+    /// May the host have a tenant that the database does not know, or is a stored finding unreadable?
     Database,
     /// Is this the right machine?
     Machine,
@@ -68,6 +68,8 @@ pub(crate) enum Cause {
     Restored,
     /// The primary DPU has not reported since the database began empty.
     EmptyStart,
+    /// A stored finding cannot be read. The text names it and the way out.
+    Unreadable(String),
     /// A BMC may be that of another machine, for this reason.
     OtherMachine(String),
     /// The rules have used up their interruptions.
@@ -84,11 +86,20 @@ pub(crate) struct Hold {
 }
 
 impl Hold {
+    /// An unreadable finding holds back all decisions, so this stands in the place of an action.
+    pub(crate) const DECISIONS: &'static str = "decisions";
+
+    /// Returns the hold on a host with a finding that cannot be read.
+    pub(crate) fn for_unreadable_finding(record: &HostRecord) -> Option<Self> {
+        let unreadable = Unreadable::first(record)?;
+        Some(Self { action: Self::DECISIONS, cause: Cause::Unreadable(unreadable.describe()) })
+    }
+
     /// Returns the interlock that the cause belongs to.
     pub(crate) fn interlock(&self) -> Interlock {
         match self.cause {
             Cause::Unrequested => Interlock::Tenant,
-            Cause::Fenced(_) | Cause::Restored | Cause::EmptyStart => Interlock::Database,
+            Cause::Fenced(_) | Cause::Restored | Cause::EmptyStart | Cause::Unreadable(_) => Interlock::Database,
             Cause::OtherMachine(_) => Interlock::Machine,
             Cause::BudgetUsedUp => Interlock::Budget,
             Cause::Unwiped => Interlock::Wipe,
@@ -105,7 +116,7 @@ impl Hold {
         let host = &record.host.name;
         let interlock = self.interlock();
         let pass = format!("`sitectl interlock pass {host} {interlock}`");
-        let was_moved = Tenancy::for_host(record).is_some_and(|tenancy| tenancy.state != record.life.state);
+        let was_moved = matches!(Tenancy::for_host(record), Ok(Some(tenancy)) if tenancy.state != record.life.state);
         let back = if was_moved { format!(" and run `sitectl interlock return {host}`") } else { String::new() };
         let why = match &self.cause {
             Cause::Unrequested => {
@@ -131,6 +142,7 @@ impl Hold {
                 "the database began empty and its primary DPU has not reported, so it may have a tenant. {pass} says \
                  that it has none, `sitectl interlock new-site` that no host has"
             ),
+            Cause::Unreadable(description) => description.clone(),
             Cause::OtherMachine(doubt) => format!("{doubt}. Correct the BMC's address; {pass} says that it is right"),
             Cause::BudgetUsedUp => format!(
                 "the rules have interrupted too many tenants unasked. Correct them{back}. Then `sitectl interlock \
@@ -170,7 +182,7 @@ impl<'a> Held<'a> {
         self.interlock
     }
 
-    /// What is held back: an action, `boots discovery`, `boots installer` or `delete`.
+    /// What is held back: an action, `boots discovery`, `boots installer`, `delete` or `decisions`.
     #[must_use]
     pub fn action(&self) -> &'a str {
         self.action

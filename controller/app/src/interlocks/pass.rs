@@ -14,7 +14,7 @@
 
 use std::time::Duration;
 
-use fleet::{Finding, FindingId, HostRecord, InstanceId};
+use fleet::{Finding, FindingId, HostRecord, InstanceId, TypedFinding};
 use serde::{Deserialize, Serialize};
 use types::Timestamp;
 
@@ -31,17 +31,20 @@ pub(crate) struct OperatorPass {
 }
 
 impl OperatorPass {
+    /// The finding that stores the pass.
+    pub(super) const FINDING: TypedFinding<Self> = TypedFinding::plain(FindingId::PASS);
+
     /// Returns a new pass in its stored form.
     pub(crate) fn finding(instance: InstanceId, action: &str, now: Timestamp) -> Finding {
         let pass = Self { instance, action: action.to_owned() };
-        // All its keys are texts, so this cannot fail.
-        Finding::new(FindingId::PASS, serde_json::to_value(pass).unwrap_or_default(), now)
+        Self::FINDING.finding(&pass, now)
     }
 
     /// Returns when a pass was given for this action and the host's present instance. The pass may be used up.
     pub(crate) fn given_at(record: &HostRecord, action: &str) -> Option<Timestamp> {
-        let found = record.finding(&record.host.id, FindingId::PASS)?;
-        let pass = Self::deserialize(&found.value).ok()?;
+        // A pass that cannot be read lets nothing through.
+        let found = Self::FINDING.of(record)?;
+        let pass = found.value;
         let instance = record.instance.as_ref()?;
         if pass.action != action || pass.instance != instance.id {
             return None;

@@ -14,7 +14,7 @@
 //! 3. A host that a restore has put in doubt waits for a report that is newer than the restore.
 //! 4. In a database that began empty, a host waits for its first report, until the site is declared new.
 
-use fleet::{FindingId, HostRecord};
+use fleet::{DatabaseTrust, HostRecord};
 use types::Timestamp;
 
 use super::hold::Cause;
@@ -25,8 +25,10 @@ pub(crate) fn unknown_tenant_risk(record: &HostRecord, undeclared_since: Option<
     if let Some(dpu) = record.fenced_dpu() {
         return Some(Cause::Fenced(dpu.name.clone()));
     }
-    if let Some(vouched) = record.finding(&record.host.id, FindingId::VOUCHED) {
-        if vouched.value == true || has_reported_since(record, vouched.at) {
+    // A finding that cannot be read may be a doubt.
+    let Ok(trust) = DatabaseTrust::FINDING.read(record) else { return Some(Cause::Restored) };
+    if let Some(trust) = trust {
+        if trust.value == DatabaseTrust::Vouched || has_reported_since(record, trust.at) {
             return None;
         }
         return Some(Cause::Restored);
@@ -46,6 +48,6 @@ pub(crate) fn has_reported_since(record: &HostRecord, at: Timestamp) -> bool {
 
 /// True if a restore has put the host in doubt, and its primary DPU has reported since.
 pub(crate) fn is_doubt_settled(record: &HostRecord) -> bool {
-    let Some(vouched) = record.finding(&record.host.id, FindingId::VOUCHED) else { return false };
-    vouched.value == false && has_reported_since(record, vouched.at)
+    let Ok(Some(trust)) = DatabaseTrust::FINDING.read(record) else { return false };
+    trust.value == DatabaseTrust::InDoubt && has_reported_since(record, trust.at)
 }

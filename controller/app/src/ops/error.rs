@@ -107,6 +107,12 @@ impl OpError {
     }
 }
 
+impl From<fleet::UnreadableFinding> for OpError {
+    fn from(error: fleet::UnreadableFinding) -> Self {
+        Self::FailedPrecondition(format!("{error}: `sitectl host explain` names the way out"))
+    }
+}
+
 impl From<fleet::UnknownHost> for OpError {
     fn from(error: fleet::UnknownHost) -> Self {
         Self::Store(error.into())

@@ -19,7 +19,7 @@ pub(super) fn hold_ahead(
     decision: &Decision,
     circumstances: &Circumstances,
 ) -> Option<Hold> {
-    if Tenancy::for_host(record).is_none() || record.instance.as_ref()?.deletion_requested_at.is_some() {
+    if !Tenancy::may_exist(record) || record.instance.as_ref()?.deletion_requested_at.is_some() {
         return None;
     }
     let (mut ahead, mut decision, now) = (None, decision.clone(), Timestamp::now());

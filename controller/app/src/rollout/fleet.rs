@@ -6,14 +6,10 @@
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, atomic::AtomicBool};
 
 use arc_swap::ArcSwapOption;
-use fleet::{FindingId, HostRecord, network::SiteNetwork};
+use fleet::{HostRecord, network::SiteNetwork};
 
-use super::{
-    config::FleetConfig,
-    reached::{DatedMark, Reached},
-    stored::State,
-    watch::Watch,
-};
+use super::{config::FleetConfig, stored::State, watch::Watch};
+use crate::findings::{DatedMark, Reached};
 
 /// The stored state, with the configurations that hosts are served.
 #[derive(Clone)]
@@ -41,8 +37,8 @@ impl FleetView {
     /// Returns the mark that the open rollout has set on this host, if there is one.
     pub(super) fn reached(&self, record: &HostRecord) -> Option<DatedMark> {
         let target = self.target.as_ref()?;
-        let finding = record.finding(&record.host.id, FindingId::ROLLOUT)?;
-        let mark: Reached = serde_json::from_str(finding.value.as_str()?).ok()?;
+        let finding = Reached::FINDING.of(record)?;
+        let mark = finding.value;
         if mark.config != target.number {
             return None;
         }

@@ -21,7 +21,7 @@
 //! 2. `plan` lists what would change, by a `comparison` of sample DPUs. A fault refuses the rollout. An *opening*, by
 //!    which tenants gain a way to each other or to the site, needs an operator's consent.
 //! 3. `advance` begins a stage: `stages` chooses among the `candidates`, and each chosen host gets the mark
-//!    (`reached`).
+//!    (`findings/rollout.rs`).
 //! 4. `watch` judges the reports of the reached DPUs. If too many have got worse, all hosts go back. Otherwise the next
 //!    stage begins once this one has soaked.
 //! 5. When no candidate is left, all other hosts get the target, which becomes the active configuration.
@@ -43,7 +43,6 @@ mod driver;
 mod fleet;
 mod plan;
 mod plan_lines;
-mod reached;
 mod rollouts;
 mod stages;
 mod startup;

@@ -20,7 +20,8 @@ use proto::MachineId;
 use rules::{Prevented, RuleSet};
 use types::Timestamp;
 
-use super::{config::FleetConfig, reached::DatedMark};
+use super::config::FleetConfig;
+use crate::findings::DatedMark;
 
 /// A longer gap between two rounds counts as an outage of the controller, during which DPUs could not report.
 const MAX_GAP: Duration = Duration::from_secs(15);

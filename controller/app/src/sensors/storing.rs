@@ -12,12 +12,13 @@ use crate::change::{Change, ChangeContext};
 /// Faults that one audit event names.
 const MAX_NAMED: usize = 5;
 
-pub(super) struct Storing {
+/// Writes the findings about hosts' sensors, and hands the changed hosts to the reconciler.
+pub(super) struct FaultWriter {
     pub(super) store: Store,
     pub(super) dirty: DirtyHosts,
 }
 
-impl Storing {
+impl FaultWriter {
     /// `None` if the host has been deleted.
     async fn begin(&self, record: &HostRecord, author: Option<&Author>) -> Result<Option<Change<'_>>, StoreError> {
         let mut tx = ChangeContext::new(&self.store, author).with_dirty(&self.dirty).begin().await?;
@@ -36,8 +37,7 @@ impl Storing {
         if after.all().is_empty() {
             tx.remove_finding(&record.host.id, FindingId::PART_FAULTS).await?;
         } else {
-            let text = serde_json::to_string(after).ok();
-            tx.put_finding(&record.host.id, &Finding::new(FindingId::PART_FAULTS, text, Timestamp::now())).await?;
+            tx.put_finding(&record.host.id, &KnownFaults::FINDING.finding(after, Timestamp::now())).await?;
         }
         let changes = [("began", only_in(after, before)), ("ended", only_in(before, after))];
         let changes = changes.iter().filter(|(_, faults)| !faults.is_empty());

@@ -23,10 +23,10 @@ use tokio::{
 };
 use types::Timestamp;
 
-use super::{storing::Storing, turns::Turns};
+use super::{storing::FaultWriter, turns::Turns};
 use crate::{
     bmc_identity,
-    drivers::{Driver, Needs, PassError, Schedule},
+    driver::{Driver, Needs, PassError, Schedule},
     management::ManagementNetwork,
     site::Site,
 };
@@ -61,7 +61,7 @@ struct Running {
 
 /// Reads each host's BMC in turn, and stores the faults that begin and end.
 pub struct SensorWatch {
-    storing: Storing,
+    writer: FaultWriter,
     management: ManagementNetwork,
     bmc: Arc<dyn Sensors>,
     settings: SensorSettings,
@@ -78,7 +78,7 @@ impl SensorWatch {
     #[must_use]
     pub fn new(site: &Site, bmc: Arc<dyn Sensors>, settings: SensorSettings) -> Self {
         Self {
-            storing: Storing { store: site.store().clone(), dirty: site.dirty().clone() },
+            writer: FaultWriter { store: site.store().clone(), dirty: site.dirty().clone() },
             management: site.management().clone(),
             bmc,
             settings,
@@ -113,7 +113,7 @@ impl SensorWatch {
             unread += u64::from(record.finding(id, FindingId::SENSORS_UNREAD).is_some());
         }
         self.count(|figures| (figures.hosts, figures.unread) = (hosts, unread));
-        self.storing.rack_leaks(&records).await?;
+        self.writer.rack_leaks(&records).await?;
         self.list_at = now + self.settings.interval() / 2;
         Ok(())
     }
@@ -138,7 +138,7 @@ impl SensorWatch {
             };
             turns.begin(pass);
             let (bmc, layout, pace) =
-                (Arc::clone(&self.bmc), turns.layout.clone(), pace(&self.storing.store, &host, limit));
+                (Arc::clone(&self.bmc), turns.layout.clone(), pace(&self.writer.store, &host, limit));
             let task = self.tasks.spawn(async move {
                 let (access, _permit) = (&record.host.bmc, permit);
                 if pass == Pass::Quick { bmc.quick(access, layout, &pace).await } else { bmc.full(access, &pace).await }
@@ -153,12 +153,16 @@ impl SensorWatch {
         Running { host, pass, due }: Running,
         read: Result<Reading, String>,
     ) -> Result<(), StoreError> {
-        let (now, record) = (Instant::now(), self.storing.store.cached_now().and_then(|site| site.host(&host)));
+        let (now, record) = (Instant::now(), self.writer.store.cached_now().and_then(|site| site.host(&host)));
         let before = record.as_deref().map(KnownFaults::of).unwrap_or_default();
         let after =
             read.as_ref().map_or_else(|_| before.clone(), |reading| before.after(pass, reading, Timestamp::now()));
         self.count(|figures| {
-            *if pass == Pass::Quick { &mut figures.quick_passes } else { &mut figures.full_passes } += 1
+            if pass == Pass::Quick {
+                figures.quick_passes += 1;
+            } else {
+                figures.full_passes += 1;
+            }
         });
         let Some(turns) = self.turns.get_mut(&host) else { return Ok(()) };
         if pass == Pass::Quick {
@@ -170,13 +174,14 @@ impl SensorWatch {
         }
         let (is_read, unread_since) = (turns.is_read(), turns.unread_since());
         let Some(record) = record else { return Ok(()) };
-        if after != before {
-            self.storing.faults(&record, &before, &after).await?;
+        // Faults that cannot be read are not replaced: a pass reads only some parts, and would clear the others.
+        if after != before && KnownFaults::FINDING.read(&record).is_ok() {
+            self.writer.faults(&record, &before, &after).await?;
             self.list_at = now;
         }
         if pass == Pass::Quick && (is_read || unread_since.is_some()) {
             let why = read.map_or_else(|error| error, |reading| reading.unread.join("; "));
-            self.storing.unread(&record, unread_since.map(|since| (since, why))).await?;
+            self.writer.unread(&record, unread_since.map(|since| (since, why))).await?;
         }
         Ok(())
     }
@@ -222,7 +227,7 @@ impl Driver for SensorWatch {
                 self.end(running, read).await?;
             }
         }
-        let (site, now) = (self.storing.store.cached().await?, Instant::now());
+        let (site, now) = (self.writer.store.cached().await?, Instant::now());
         if now >= self.list_at {
             self.list(&site, now).await?;
         }

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use crate::records::{FindingId, HostRecord, RequestKind};
+use crate::records::{FindingId, HostRecord, RequestKind, TypedFinding};
 
 /// One component of a host or of its DPUs.
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -67,17 +67,22 @@ pub struct Standing {
 }
 
 impl Standing {
+    /// The finding that stores what is known of a host's firmware.
+    pub const FINDING: TypedFinding<Self> = TypedFinding::text(FindingId::FIRMWARE_STANDING);
+
+    /// The finding that stores the failed updates which an operator has resumed after.
+    pub const EXCUSED: TypedFinding<BTreeSet<String>> = TypedFinding::plain(FindingId::FIRMWARE_EXCUSED);
+
     /// That of a host; `None` if its BMCs have never been read.
     #[must_use]
     pub fn of(record: &HostRecord) -> Option<Self> {
-        serde_json::from_str(record.finding(&record.host.id, FindingId::FIRMWARE_STANDING)?.value.as_str()?).ok()
+        Self::FINDING.of(record).map(|found| found.value)
     }
 
     /// The failed updates of a host that no longer stop others.
     #[must_use]
     pub fn excused(record: &HostRecord) -> BTreeSet<String> {
-        let found = record.finding(&record.host.id, FindingId::FIRMWARE_EXCUSED);
-        found.and_then(|found| serde_json::from_value(found.value.clone()).ok()).unwrap_or_default()
+        Self::EXCUSED.read_or_default(record).unwrap_or_default()
     }
 
     /// Whether it was read in the host's present state.

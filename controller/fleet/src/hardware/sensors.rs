@@ -5,7 +5,7 @@ use proto::site::HardwareFault;
 use serde::{Deserialize, Serialize};
 use types::Timestamp;
 
-use crate::records::{FindingId, HostRecord};
+use crate::records::{FindingId, HostRecord, TypedFinding};
 
 /// The gravest ones that are kept.
 const MAX_FAULTS: usize = 32;
@@ -36,11 +36,13 @@ pub struct KnownFault {
 pub struct KnownFaults(Vec<KnownFault>);
 
 impl KnownFaults {
+    /// The finding that stores a host's faults.
+    pub const FINDING: TypedFinding<Self> = TypedFinding::text(FindingId::PART_FAULTS);
+
     /// Those that are stored for a host.
     #[must_use]
     pub fn of(record: &HostRecord) -> Self {
-        let text = record.finding(&record.host.id, FindingId::PART_FAULTS).and_then(|finding| finding.value.as_str());
-        text.and_then(|text| serde_json::from_str(text).ok()).unwrap_or_default()
+        Self::FINDING.read_or_default(record).unwrap_or_default()
     }
 
     /// All of them.

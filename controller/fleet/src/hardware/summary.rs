@@ -8,7 +8,7 @@ use super::{
     stored::{StoredHardware, bill_of_materials, has_only_4k_sectors},
     wipe::WipeMethods,
 };
-use crate::records::{FindingId, HostRecord};
+use crate::records::{FindingId, HostRecord, TypedFinding};
 
 /// What firmware reports where the vendor has entered no serial; in lower case.
 const PLACEHOLDERS: [&str; 9] = [
@@ -48,6 +48,9 @@ pub struct HardwareSummary {
 }
 
 impl HardwareSummary {
+    /// The finding that stores a host's summary.
+    pub const FINDING: TypedFinding<Self> = TypedFinding::text(FindingId::HARDWARE);
+
     /// Summarises what is stored.
     #[must_use]
     pub fn of(stored: &StoredHardware) -> Self {
@@ -70,8 +73,7 @@ impl HardwareSummary {
     /// That of a host; empty if nothing is stored of its hardware.
     #[must_use]
     pub fn cached(record: &HostRecord) -> Self {
-        let text = record.finding(&record.host.id, FindingId::HARDWARE).and_then(|finding| finding.value.as_str());
-        text.and_then(|text| serde_json::from_str(text).ok()).unwrap_or_default()
+        Self::FINDING.read_or_default(record).unwrap_or_default()
     }
 
     /// The GPUs in a host's inventory, if it has one.

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use types::{Timestamp, infiniband::Opening};
 
 use super::port::Port;
-use crate::records::{Finding, FindingId, HostRecord};
+use crate::records::{Finding, FindingId, HostRecord, TypedFinding};
 
 /// The state of the fabric as a whole. Each host with ports stores a copy, because rules see only one host.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -34,6 +34,9 @@ pub struct HostPorts {
 }
 
 impl HostPorts {
+    /// The finding that stores a host's ports.
+    pub const FINDING: TypedFinding<Self> = TypedFinding::text(FindingId::IB_PORTS);
+
     /// Returns the stored JSON, or `None` if the host has never reported ports.
     #[must_use]
     pub fn stored(record: &HostRecord) -> Option<&str> {
@@ -43,13 +46,13 @@ impl HostPorts {
     /// Returns the stored ports of a host. The list is empty if none are stored or they cannot be read.
     #[must_use]
     pub fn of(record: &HostRecord) -> Self {
-        Self::stored(record).and_then(|text| serde_json::from_str(text).ok()).unwrap_or_default()
+        Self::FINDING.read_or_default(record).unwrap_or_default()
     }
 
     /// Returns the finding that stores these ports.
     #[must_use]
     pub fn finding(&self, now: Timestamp) -> Finding {
-        Finding::new(FindingId::IB_PORTS, serde_json::to_string(self).ok(), now)
+        Self::FINDING.finding(self, now)
     }
 
     /// Merges the ports of an inventory into the list. A known GUID keeps its assignment and its readings.

@@ -33,6 +33,8 @@ pub struct Standing<'a> {
     pub missing: usize,
     /// The host is quarantined or being deleted by force, so its ports must leave their partitions.
     pub is_cut_off: bool,
+    /// The stored ports cannot be read. `stored` is empty then, although the host has ports that may have any key.
+    pub is_unreadable: bool,
     settings: &'a FabricSettings,
     /// The host's SKU has no cable in these slots. `None` means that the host has no SKU.
     uncabled_slots: Option<&'a [String]>,
@@ -43,7 +45,9 @@ impl<'a> Standing<'a> {
     #[must_use]
     pub fn of(record: &HostRecord, switches: &'a rules::Site) -> Option<Self> {
         let settings = switches.fabric.as_deref()?;
-        let stored = HostPorts::of(record);
+        let stored = HostPorts::FINDING.read_or_default(record);
+        let is_unreadable = stored.is_err();
+        let stored = stored.unwrap_or_default();
 
         let mut asked = BTreeMap::new();
         let mut missing = 0;
@@ -61,7 +65,7 @@ impl<'a> Standing<'a> {
 
         let uncabled_slots = if stored.ports.is_empty() { None } else { uncabled_slots(record, switches, settings) };
         let is_cut_off = record.host.quarantine.is_some() || record.request(RequestKind::ForceDelete).is_some();
-        Some(Self { stored, asked, missing, is_cut_off, settings, uncabled_slots })
+        Some(Self { stored, asked, missing, is_cut_off, is_unreadable, settings, uncabled_slots })
     }
 
     /// Returns true if the port should have a cable, whether or not it has one.
@@ -145,6 +149,10 @@ impl<'a> Standing<'a> {
         for _ in 0..self.missing {
             pending.push("a port that the host no longer has".to_owned());
         }
+        let mut unread = self.port_names(|port| self.state(port) == PortState::Unread);
+        if self.is_unreadable {
+            unread.push("the ports whose stored list cannot be read".to_owned());
+        }
         let mut conflicts = Vec::new();
         for port in &self.stored.ports {
             if let Some(owner) = &port.taken_by {
@@ -155,7 +163,7 @@ impl<'a> Standing<'a> {
             ports: i64::try_from(cabled_ports).unwrap_or(i64::MAX),
             pending,
             surplus: self.port_names(|port| self.is_surplus(port)),
-            unread: self.port_names(|port| self.state(port) == PortState::Unread),
+            unread,
             down: self.port_names(|port| self.state(port) == PortState::Down),
             unseen: self.port_names(|port| self.state(port) == PortState::Unseen),
             conflicts,

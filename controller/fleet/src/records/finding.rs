@@ -106,7 +106,7 @@ impl FindingId {
     pub const PASS: Self = Self("interlock.pass");
     /// An operator has asked that the host goes back to the state in which its tenant had it.
     pub const RETURN: Self = Self("interlock.return");
-    /// False: a restored site has resumed without a word of the host's DPUs. True: an operator vouches for the host.
+    /// Whether the database is believed about the host: a [`DatabaseTrust`](super::DatabaseTrust).
     pub const VOUCHED: Self = Self("interlock.vouched");
     /// A rollout has reached the host, and how its DPUs were before.
     pub const ROLLOUT: Self = Self("rollout.reached");
@@ -150,7 +150,22 @@ pub struct Finding {
     pub at: Timestamp,
 }
 
+/// The only key in the value of a finding whose stored text is not JSON.
+const MALFORMED: &str = "$malformed";
+
 impl Finding {
+    /// Returns the finding of a row whose text is not JSON, so that one such row does not make the site unreadable.
+    #[must_use]
+    pub fn malformed(name: String, text: &str, at: Timestamp) -> Self {
+        Self { name, value: serde_json::json!({ MALFORMED: text }), at }
+    }
+
+    /// True if the stored text is not JSON.
+    #[must_use]
+    pub fn is_malformed(&self) -> bool {
+        self.value.get(MALFORMED).is_some()
+    }
+
     /// A finding of this release.
     pub fn new(id: impl Into<FindingId>, value: impl Into<Value>, at: Timestamp) -> Self {
         Self { name: id.into().name().to_owned(), value: value.into(), at }

@@ -14,6 +14,7 @@ use super::{
     finding::{Finding, FindingId},
     host_record::HostRecord,
     instance::Instance,
+    typed_finding::TypedFinding,
 };
 
 /// The last installation of an instance's operating system.
@@ -78,6 +79,9 @@ impl InstallSource {
 }
 
 impl Installation {
+    /// The finding that stores a host's last installation.
+    pub const FINDING: TypedFinding<Self> = TypedFinding::plain(FindingId::OS_INSTALLATION);
+
     /// A new installation that the tenant has asked for; `None` if the instance has nothing to install.
     #[must_use]
     pub fn requested(instance: &Instance, now: Timestamp) -> Option<Self> {
@@ -88,14 +92,13 @@ impl Installation {
     /// Reads a stored one.
     #[must_use]
     pub fn read(finding: &Finding) -> Option<Self> {
-        Self::deserialize(&finding.value).ok()
+        Self::FINDING.decode(finding).ok()
     }
 
     /// As it is stored.
     #[must_use]
     pub fn finding(&self, now: Timestamp) -> Finding {
-        // All its keys are texts, so this cannot fail.
-        Finding::new(FindingId::OS_INSTALLATION, serde_json::to_value(self).unwrap_or_default(), now)
+        Self::FINDING.finding(self, now)
     }
 
     /// Whether it has neither succeeded nor failed.
@@ -121,7 +124,7 @@ impl HostRecord {
     #[must_use]
     pub fn installation(&self) -> Option<Installation> {
         let instance = self.instance.as_ref()?;
-        let installation = Installation::read(self.finding(&self.host.id, FindingId::OS_INSTALLATION)?)?;
+        let installation = Installation::FINDING.of(self)?.value;
         (installation.attempt >= instance.created_at.micros()).then_some(installation)
     }
 

@@ -2,7 +2,10 @@
 
 use types::installer::{DiskChoice, SystemDisk};
 
-use super::{finding::FindingId, host::Host, host_record::HostRecord};
+use super::{finding::FindingId, host::Host, host_record::HostRecord, typed_finding::TypedFinding};
+
+/// The disk that an installation has last begun to write.
+pub const SYSTEM_DISK: TypedFinding<SystemDisk> = TypedFinding::text(FindingId::SYSTEM_DISK);
 
 /// The disk that a host's labels name for systems: `system-disk.serial`, else `.model`, else `.size`.
 ///
@@ -21,8 +24,8 @@ impl HostRecord {
     #[must_use]
     pub fn system_disk(&self) -> Option<SystemDisk> {
         let instance = self.instance.as_ref()?;
-        let found = self.finding(&self.host.id, FindingId::SYSTEM_DISK).filter(|one| one.at >= instance.created_at)?;
-        serde_json::from_str(found.value.as_str()?).ok()
+        let found = SYSTEM_DISK.of(self)?;
+        (found.at >= instance.created_at).then_some(found.value)
     }
 
     /// Whether no disk can hold data of the host's instance yet.

@@ -8,7 +8,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use fleet::{Finding, FindingId};
+use fleet::DatabaseTrust;
 use types::Timestamp;
 
 use crate::{
@@ -63,7 +63,7 @@ impl Store {
         if is_copy {
             tx.distrust_backup(now).await?;
             for host in tx.hosts().await? {
-                tx.put_finding(&host.id, &Finding::new(FindingId::VOUCHED, false, now)).await?;
+                tx.put_unless_unreadable(&host.id, &DatabaseTrust::FINDING, &DatabaseTrust::InDoubt, now).await?;
             }
             tx.set_author(Some(&Author::controller("nobody has run `sitectl restore`")));
             tx.describe("found that the database is an older copy, and dropped its open restarts and reinstallations");

@@ -1,7 +1,9 @@
 //! Facts about machines that actions and observers have found.
 
-use fleet::{Finding, FindingId};
+use fleet::{Finding, FindingId, TypedFinding};
 use proto::MachineId;
+use serde::{Serialize, de::DeserializeOwned};
+use types::Timestamp;
 
 use crate::{
     error::{Result, failed},
@@ -13,6 +15,39 @@ impl Tx {
     /// Records a finding; the last of each name is kept. If an action has made the fact stale, it belongs to that.
     pub async fn put_finding(&mut self, machine: &MachineId, finding: &Finding) -> Result<()> {
         self.write_finding(machine, finding, None).await
+    }
+
+    /// Records a value, unless the stored one cannot be read. That one stays, and goes on holding its host.
+    pub async fn put_unless_unreadable<T: Serialize + DeserializeOwned>(
+        &mut self,
+        machine: &MachineId,
+        key: &TypedFinding<T>,
+        value: &T,
+        at: Timestamp,
+    ) -> Result<()> {
+        let row = sqlx::query("SELECT name, value, at FROM findings WHERE machine_id = $1 AND name = $2")
+            .bind(machine.as_str())
+            .bind(key.id().name())
+            .fetch_optional(self.changing_only(machine, Parts::FINDINGS))
+            .await
+            .map_err(failed("reading a finding"))?;
+        let stored = row.map(|row| read_finding(&Row(&row))).transpose()?;
+        if stored.is_some_and(|stored| key.decode(&stored).is_err()) {
+            return Ok(());
+        }
+        self.put_finding(machine, &key.finding(value, at)).await
+    }
+
+    /// Moves a finding to the name `unreadable.NAME`, where nothing reads it and a person can still examine it.
+    pub async fn set_finding_aside(&mut self, machine: &MachineId, finding: &Finding) -> Result<()> {
+        let copy = Finding {
+            name: format!("unreadable.{}", finding.name),
+            value: finding.value.to_string().into(),
+            at: finding.at,
+        };
+        self.put_finding(machine, &copy).await?;
+        self.remove_finding_named(machine, &finding.name).await?;
+        Ok(())
     }
 
     pub(crate) async fn write_finding(
@@ -39,9 +74,13 @@ impl Tx {
 
     /// Deletes a finding. Returns whether there was one.
     pub async fn remove_finding(&mut self, machine: &MachineId, id: impl Into<FindingId>) -> Result<bool> {
+        self.remove_finding_named(machine, id.into().name()).await
+    }
+
+    async fn remove_finding_named(&mut self, machine: &MachineId, name: &str) -> Result<bool> {
         let done = sqlx::query("DELETE FROM findings WHERE machine_id = $1 AND name = $2")
             .bind(machine.as_str())
-            .bind(id.into().name())
+            .bind(name)
             .execute(self.changing_only(machine, Parts::FINDINGS))
             .await
             .map_err(failed("forgetting a finding"))?;
@@ -61,5 +100,11 @@ impl Tx {
 }
 
 pub(crate) fn read_finding(row: &Row<'_>) -> Result<Finding> {
-    Ok(Finding { name: row.text("name")?, value: row.json("value")?, at: row.timestamp("at")? })
+    let name = row.text("name")?;
+    let text = row.borrowed("value")?;
+    let at = row.timestamp("at")?;
+    match serde_json::from_str(text) {
+        Ok(value) => Ok(Finding { name, value, at }),
+        Err(_) => Ok(Finding::malformed(name, text, at)),
+    }
 }

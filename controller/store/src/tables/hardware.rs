@@ -1,9 +1,6 @@
 //! Hosts' hardware inventories.
 
-use fleet::{
-    Finding, FindingId,
-    hardware::{HardwareSummary, StoredHardware},
-};
+use fleet::hardware::{HardwareSummary, StoredHardware};
 use proto::MachineId;
 use types::Timestamp;
 
@@ -35,7 +32,6 @@ impl Tx {
         .execute(&mut *self.inner)
         .await
         .map_err(failed("storing a host's hardware"))?;
-        let summary = to_json("value", &HardwareSummary::of(hardware))?;
-        self.put_finding(host, &Finding::new(FindingId::HARDWARE, summary, now)).await
+        self.put_unless_unreadable(host, &HardwareSummary::FINDING, &HardwareSummary::of(hardware), now).await
     }
 }

@@ -68,6 +68,13 @@ impl Tx {
         owner.map_err(failed("reading the host of a GUID"))?.map(|row| Row(&row).text("name")).transpose()
     }
 
+    /// Returns the GUIDs that a host has claimed.
+    pub async fn guids_of(&mut self, host: &MachineId) -> Result<Vec<Guid>> {
+        let query = sqlx::query("SELECT guid FROM ib_guids WHERE host_id = $1 ORDER BY guid").bind(host.as_str());
+        let rows = query.fetch_all(&mut *self.inner).await.map_err(failed("reading a host's GUIDs"))?;
+        rows.iter().map(|row| Row(row).parsed("guid")).collect()
+    }
+
     /// Takes a GUID from a host, if that has it.
     pub async fn release_guid(&mut self, host: &MachineId, guid: Guid) -> Result<()> {
         let query = sqlx::query("DELETE FROM ib_guids WHERE guid = $1 AND host_id = $2");

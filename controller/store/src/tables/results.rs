@@ -82,7 +82,7 @@ impl Tx {
         for row in findings.iter().map(Row) {
             results.push(ActionResult {
                 name: row.text("name")?,
-                value: row.json("value")?,
+                value: super::findings::read_finding(&row)?.value,
                 at: row.timestamp("at")?,
                 origin: row.json("origin")?,
                 asked_at: row.timestamp_if_any("asked_at")?,

@@ -24,7 +24,7 @@ use super::{
     has, settle, switches,
     swtpm::{Event, Swtpm},
 };
-use crate::support::{ManagedSite, host};
+use crate::support::{DAMAGED, ManagedSite, host};
 
 const INITRD: &[u8] = b"the image";
 const MEASURING: &str = "PostAssignedMeasuring/WaitingForMeasurements";
@@ -341,4 +341,14 @@ async fn needs_swtpm_each_kind_of_key_is_certified_by_its_maker_and_sha1_alone_i
     let unasked =
         forge::AttestBootRequest { machine_id: Some((&host(1)).into()), step: Some(Step::Quote(Default::default())) };
     has(rig.site.forge.attest_boot(Request::new(unasked)).await.unwrap_err().message(), &["no challenge is open"]);
+}
+
+#[tokio::test]
+async fn an_unreadable_pin_is_not_taken_for_a_first_boot() {
+    let site = ManagedSite::start(1, MEASURING).await.with_boot_switches(switches("attestation: {}"));
+    site.put_raw_finding(&host(1), "boot.pinned_tpm", DAMAGED).await;
+    let image = Caller::new(Role::Machine(host(1)), None);
+    let keys = Some(Step::Keys(Default::default()));
+    let refusal = site.app.operations().attest_boot(&image, &host(1), keys).await.unwrap_err();
+    assert!(refusal.to_string().contains("`boot.pinned_tpm` cannot be read"), "{refusal}");
 }

@@ -10,7 +10,7 @@ use serde_json::json;
 use tonic::Request;
 
 use super::{Fabric, POOL, absent, active, all_ports, guid, reported};
-use crate::support::{Database, host};
+use crate::support::{DAMAGED, Database, host, repair_finding};
 
 #[tokio::test]
 async fn a_moved_instance_is_ready_only_by_a_reading_of_its_version_on_both_sides() {
@@ -147,4 +147,45 @@ async fn a_guid_has_one_host() {
     for wrong in [vec![reported(0)], vec![reported(guid(3, 1)); 2]] {
         assert!(site.inventory(3, wrong).await.unwrap_err().message().contains("].guid: "));
     }
+}
+
+#[tokio::test]
+async fn unreadable_ports_keep_their_keys_until_a_quarantine() {
+    let database = Database::sqlite();
+    let mut site = Fabric::start(&database).await;
+    let partition = site.partition("a").await;
+    site.member(1, &partition).await;
+    site.put_raw_finding(&host(1), "fabric.ports", 7).await;
+    site.member(2, &partition).await;
+    let keys: Vec<_> = site.wanted().await.ports.iter().map(|port| port.pkey).collect();
+    assert_eq!(keys, [None, None, Some(0x1a), Some(0x1a), Some(0), Some(0)]);
+    assert!(repair_finding(&site.app, 1).await.unwrap_err().message().ends_with("release it first"));
+
+    let quarantine_state = Some(forge::ManagedHostQuarantineState::default());
+    let order = forge::SetManagedHostQuarantineStateRequest { machine_id: Some((&host(1)).into()), quarantine_state };
+    site.forge.set_managed_host_quarantine_state(Request::new(order)).await.unwrap();
+    assert!(site.wanted().await.ports[..2].iter().all(|port| port.pkey == Some(0)));
+    assert!(site.detail(1).await.summary.unwrap().quarantine_waits_for.contains("repair"));
+    assert_eq!(site.raw_finding(&host(1), "fabric.ports").await, 7);
+}
+
+#[tokio::test]
+async fn no_key_is_freed_until_unreadable_ports_are_repaired_and_read() {
+    let database = Database::sqlite();
+    let mut site = Fabric::start(&database).await;
+    let partition = site.partition("a").await;
+    let instance = site.member(1, &partition).await;
+    site.put_raw_finding(&host(1), "fabric.ports", DAMAGED).await;
+    site.take_back(1, &instance).await;
+    site.delete(&partition).await.unwrap();
+    site.round().await;
+    assert_eq!(site.overview("").await.partitions.len(), 1);
+    assert!(site.inventory(1, vec![reported(guid(1, 1))]).await.unwrap_err().message().contains("`fabric.ports`"));
+
+    repair_finding(&site.app, 1).await.unwrap();
+    let refusal = site.allocate(site.request(1, json!(null))).await.unwrap_err();
+    assert!(refusal.message().contains("IbCleanupPending"), "{refusal}");
+    site.round().await;
+    assert_eq!(site.overview("").await.partitions, []);
+    site.member(1, &site.partition("b").await).await;
 }

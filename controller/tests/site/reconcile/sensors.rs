@@ -7,7 +7,7 @@ use controller::{Redfish, RedfishSettings};
 use fleet::{Config, FindingId, hardware::KnownFaults};
 use testbed::VendorBmc;
 
-use crate::support::{ManagedSite, bare_site, eventually, new_hosts, vendor_at};
+use crate::support::{DAMAGED, ManagedSite, bare_site, eventually, host, new_hosts, repair_finding, vendor_at};
 
 struct Watched {
     site: ManagedSite,
@@ -106,4 +106,16 @@ async fn a_fault_outlasts_a_silent_bmc_and_a_restart_and_readings_write_nothing(
     bmc.set_faults(|faults| faults.errors = 0);
     bmc.set_drive_failing(false);
     watched.until(["", "", ""]).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn unreadable_faults_are_not_replaced_until_they_are_repaired() {
+    let mut watched = Watched::start().await;
+    let name = FindingId::PART_FAULTS.name();
+    watched.site.put_raw_finding(&host(1), name, DAMAGED).await;
+    watched.site.vendor_of(1).set_leak(true);
+    watched.passes(3, false).await;
+    assert_eq!(watched.site.raw_finding(&host(1), name).await, DAMAGED);
+    repair_finding(&watched.site.app, 1).await.unwrap();
+    watched.until(["Leak", "", ""]).await;
 }

@@ -5,6 +5,7 @@ mod plans;
 mod safeguards;
 mod stages;
 mod starts;
+mod unreadable;
 
 use std::{ops::Deref, sync::Arc};
 

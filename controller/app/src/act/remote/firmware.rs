@@ -3,7 +3,7 @@
 use bmc::BmcClient;
 use fleet::{FindingId, HostRecord};
 use rules::{Firmware, UpdatePhase, UploadStatus};
-use serde_json::{Value, json};
+use serde_json::Value;
 use types::Timestamp;
 
 use crate::{
@@ -16,8 +16,7 @@ use crate::{
 
 /// The next step: the component's next file if it needs more, else its first.
 fn next_step(record: &HostRecord, target: &Target<'_>) -> Option<UpdateStep> {
-    let step = &record.finding(target.id, FindingId::FIRMWARE_STEP)?.value;
-    let step: UpdateStep = serde_json::from_value(step.clone()).ok()?;
+    let step = UpdateStep::FINDING.read_for(record, target.id).ok()??.value;
     let more = record.finding(target.id, Firmware::more_files).is_some_and(|more| more.value == Value::Bool(true));
     Some(UpdateStep { file: if more { step.file + 1 } else { 0 }, ..step })
 }
@@ -26,7 +25,7 @@ fn next_step(record: &HostRecord, target: &Target<'_>) -> Option<UpdateStep> {
 fn findings(target: &Target<'_>, step: &UpdateStep, more: bool, task: Option<String>) -> Vec<NewFinding> {
     let upload = if task.is_some() { UploadStatus::Accepted } else { UploadStatus::Running };
     vec![
-        NewFinding::new(target.id, FindingId::FIRMWARE_STEP, json!(step)),
+        NewFinding::new(target.id, FindingId::FIRMWARE_STEP, UpdateStep::FINDING.encode(step)),
         NewFinding::new(target.id, FindingId::FIRMWARE_TASK, task),
         NewFinding::new(target.id, Firmware::more_files, more),
         NewFinding::new(target.id, Firmware::upload, upload.as_str()),
@@ -67,13 +66,13 @@ async fn check_idle(bmc: &dyn BmcClient, target: &Target<'_>) -> Result<(), Acti
 }
 
 fn dpu_update(record: &HostRecord, target: &Target<'_>) -> Result<DpuUpdate, ActionError> {
-    let update = record.finding(target.id, FindingId::FIRMWARE_STEP);
-    update.and_then(|update| serde_json::from_value(update.value.clone()).ok()).ok_or(ActionError::NoFirmware)
+    let stored = DpuUpdate::FINDING.read_for(record, target.id).map_err(|error| ActionError::Store(error.into()))?;
+    stored.and_then(|update| update.value).ok_or(ActionError::NoFirmware)
 }
 
 fn dpu_findings(target: &Target<'_>, update: &DpuUpdate) -> Vec<NewFinding> {
     vec![
-        NewFinding::new(target.id, FindingId::FIRMWARE_STEP, json!(update)),
+        NewFinding::new(target.id, FindingId::FIRMWARE_STEP, DpuUpdate::FINDING.encode(&Some(update.clone()))),
         NewFinding::new(target.id, rules::Dpu::firmware_update, update.phase.as_str()),
     ]
 }

@@ -3,11 +3,14 @@
 //! two is valid.
 
 use bmc::{Access as Bmc, BmcClient, BmcError, TaskState, UefiPasswords};
-use fleet::{FindingId, HostRecord, config::password_from};
+use fleet::{HostRecord, config::password_from};
 use rustls::crypto::ring;
 use store::Store;
 
-use crate::act::{ActionError, target::Target};
+use crate::{
+    act::{ActionError, target::Target},
+    findings::is_factory_reset,
+};
 
 /// Where new passwords come from, and where they are kept.
 #[derive(Debug, Clone, Copy)]
@@ -34,8 +37,7 @@ impl NewPasswords<'_> {
             return Ok(None);
         };
         // Its login is about to be deleted, so nobody would know the new password.
-        let reset = record.finding(&record.host.id, FindingId::FACTORY_RESET).and_then(|found| found.value.as_array());
-        let is_leaving = reset.is_some_and(|reset| reset.iter().any(|id| *id == target.id.as_str()));
+        let is_leaving = is_factory_reset(record, target.id);
         let is_begun = self.store.read().await?.next_password(target.id).is_some();
         if is_leaving || !(is_begun || matches!(error, BmcError::PasswordChangeRequired { .. })) {
             return Ok(None);

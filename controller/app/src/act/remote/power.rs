@@ -6,12 +6,15 @@ use bmc::{BmcClient, BmcError, PowerState, ResetType};
 use fleet::{FindingId, HostRecord};
 use proto::MachineId;
 use rules::{Action, FactId, PowerRequest};
-use serde_json::{Value, json};
+use serde_json::Value;
 use types::Timestamp;
 
-use crate::act::{
-    ActionError,
-    target::{NewFinding, Target, text},
+use crate::{
+    act::{
+        ActionError,
+        target::{NewFinding, Target, text},
+    },
+    findings::{FACTORY_RESET, is_factory_reset},
 };
 
 /// Longest time that a machine may take to turn off.
@@ -203,20 +206,17 @@ async fn power_cycle(bmc: &dyn BmcClient, target: &Target<'_>) -> Result<(), Act
 
 /// Ids of the machines whose BMCs are at factory settings, this one among them.
 pub(in crate::act) fn factory_reset_of(record: &HostRecord, machine: &MachineId) -> Value {
-    let done = record.finding(&record.host.id, FindingId::FACTORY_RESET).map(|finding| finding.value.clone());
-    let mut done: Vec<String> = done.and_then(|value| serde_json::from_value(value).ok()).unwrap_or_default();
+    let mut done = FACTORY_RESET.of(record).map(|done| done.value).unwrap_or_default();
     if !done.iter().any(|known| known == machine.as_str()) {
         done.push(machine.to_string());
     }
-    json!(done)
+    FACTORY_RESET.encode(&done)
 }
 
 /// The host's BMC first, then one DPU's per evaluation; a finding lists those that are done.
 fn next_to_reset(record: &HostRecord) -> Option<Target<'_>> {
-    let done = record.finding(&record.host.id, FindingId::FACTORY_RESET).and_then(|finding| finding.value.as_array());
-    let is_done = |target: &Target<'_>| done.is_some_and(|done| done.iter().any(|id| *id == target.id.as_str()));
     let all = [Target::host(record)].into_iter().chain(record.dpus.iter().map(Target::dpu));
-    all.filter(|target| !target.bmc.url.is_empty()).find(|target| !is_done(target))
+    all.filter(|target| !target.bmc.url.is_empty()).find(|target| !is_factory_reset(record, target.id))
 }
 
 fn one_more_reset(record: &HostRecord, target: &Target<'_>) -> Vec<NewFinding> {

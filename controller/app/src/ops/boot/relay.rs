@@ -7,7 +7,7 @@ use std::{collections::BTreeMap, time::Duration};
 
 use fleet::{
     Event, EventKind, Finding, FindingId, HostRecord, ImageUrl, InstallSource, InstallStage, Installation, InstanceId,
-    network::NetworkVersions,
+    SYSTEM_DISK, network::NetworkVersions,
 };
 use proto::{
     MachineId,
@@ -125,8 +125,7 @@ impl Operations {
             return Err(not_expected());
         };
         if let Some(disk) = disk {
-            let (text, at) = (serde_json::to_string(&disk).ok(), now.max(instance.created_at));
-            tx.put_finding(host, &Finding::new(FindingId::SYSTEM_DISK, text, at)).await?;
+            tx.put_unless_unreadable(host, &SYSTEM_DISK, &disk, now.max(instance.created_at)).await?;
         }
         if let Some(attempt) = silent_attempt {
             tx.put_finding(host, &Finding::new(FindingId::SILENT_SYSTEM, attempt, now)).await?;

@@ -2,13 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use fleet::{ActionStatus, EventKind, Finding, FindingId, HostRecord};
+use fleet::{ActionStatus, EventKind, HostRecord};
 use store::Tx;
 use types::Timestamp;
 
 use crate::{
     act,
-    facts::{DhcpReport, DhcpReports, pending_macs},
+    facts::pending_macs,
+    findings::{DHCP_REPORTS, DhcpReport, DhcpReports},
     ops::error::OpError,
 };
 
@@ -90,10 +91,8 @@ pub(super) async fn record_mac(
         let error = format!("{} does not leave management: nobody waits for its addresses to end", record.host.name);
         return Err(OpError::FailedPrecondition(error));
     }
-    let known = record.finding(&host.id, FindingId::DHCP_ACKNOWLEDGED).map(|finding| finding.value.clone());
-    let mut reports: DhcpReports = known.and_then(|value| serde_json::from_value(value).ok()).unwrap_or_default();
+    let mut reports = DHCP_REPORTS.read(record)?.map(|stored| stored.value.by_mac()).unwrap_or_default();
     reports.insert(mac.clone(), report);
-    let value = serde_json::to_value(reports).map_err(|error| OpError::Internal(error.to_string()))?;
-    tx.put_finding(&host.id, &Finding::new(FindingId::DHCP_ACKNOWLEDGED, value, now)).await?;
+    tx.put_finding(&host.id, &DHCP_REPORTS.finding(&DhcpReports::ByMac(reports), now)).await?;
     Ok(mac)
 }

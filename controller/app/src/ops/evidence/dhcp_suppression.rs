@@ -13,7 +13,8 @@ use super::dhcp_evidence::{record_dhcp_unused, record_mac};
 use crate::{
     act::{SUPPRESS_BMC_DHCP, SUPPRESS_OOB_DHCP, end_work_of},
     bmc_keys::machines_of,
-    facts::{DhcpReport, pending_macs},
+    facts::pending_macs,
+    findings::{DHCP_REPORTS, DhcpReport},
     management::macs_for,
     ops::{
         caller::{Caller, Role},
@@ -43,6 +44,10 @@ impl Operations {
         let hosts = blocked.iter().filter_map(|mac| site.host_with(&MachineAddress::Mac(mac.to_string())));
         let hosts: BTreeMap<_, _> = hosts.map(|record| (record.host.id.clone(), record)).collect();
         for (host, record) in hosts {
+            // Such a host is held. Its error must not keep the other hosts waiting.
+            if DHCP_REPORTS.read(&record).is_err() {
+                continue;
+            }
             for evidence in self.new_evidence(&record, blocked, refusals) {
                 self.record_evidence(&host, evidence).await?;
             }

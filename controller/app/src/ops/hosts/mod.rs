@@ -4,6 +4,7 @@ mod arguments;
 mod bmcs;
 mod consoles;
 mod event;
+mod finding_repair;
 mod firmware;
 pub(super) mod health;
 pub(super) mod health_report;

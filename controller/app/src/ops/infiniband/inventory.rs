@@ -5,7 +5,7 @@ use fleet::{
     infiniband::{HostPorts, Port},
 };
 use proto::machine_discovery::InfinibandInterface;
-use store::{StoreError, Tx};
+use store::Tx;
 use types::Timestamp;
 
 use crate::ops::{
@@ -45,8 +45,9 @@ pub(in crate::ops) async fn store_ports(
     tx: &mut Tx,
     record: &HostRecord,
     mut reported: Vec<Port>,
-) -> Result<(), StoreError> {
-    let (id, before) = (&record.host.id, HostPorts::of(record));
+) -> Result<(), OpError> {
+    let id = &record.host.id;
+    let before = HostPorts::FINDING.read_or_default(record)?;
     for port in &mut reported {
         if !before.ports.iter().any(|known| known.guid == port.guid && known.taken_by.is_none()) {
             port.taken_by = tx.claim_guid(id, port.guid).await?;

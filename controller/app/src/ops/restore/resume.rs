@@ -1,6 +1,6 @@
 //! Ends the pause after a restore, once all DPUs have confirmed what the restored database says.
 
-use fleet::{Dpu, Finding, FindingId, HostRecord, network::unconverged};
+use fleet::{DatabaseTrust, Dpu, HostRecord, network::unconverged};
 use proto::{MachineId, site};
 use types::Timestamp;
 
@@ -91,7 +91,7 @@ impl Operations {
             // The resume has its own audit event.
             tx.set_author(None);
             for host in some {
-                tx.put_finding(host, &Finding::new(FindingId::VOUCHED, false, restored_at)).await?;
+                tx.put_unless_unreadable(host, &DatabaseTrust::FINDING, &DatabaseTrust::InDoubt, restored_at).await?;
             }
             tx.commit().await?;
         }

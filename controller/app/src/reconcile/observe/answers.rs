@@ -3,9 +3,10 @@
 use std::time::Duration;
 
 use bmc::{Access as Bmc, BmcClient, BmcError, BmcSettings, Difference, System, Task, TaskState};
-use fleet::{Finding, FindingId, HostRecord};
+use fleet::{Finding, FindingId, HostRecord, TypedFinding};
 use proto::MachineId;
 use rules::FactId;
+use serde::{Serialize, de::DeserializeOwned};
 use serde_json::{Value, json};
 
 use super::{question::Question, words};
@@ -52,6 +53,11 @@ impl<'a> KnownMachine<'a> {
     fn log_before_open_restart(&self, unverified: FactId) -> Option<&'a Finding> {
         let is_open = self.value(unverified) == Some(&Value::Bool(true));
         self.known.iter().find(|known| known.is(FindingId::LOGGED_BEFORE)).filter(|_| is_open)
+    }
+
+    /// Returns the value of a typed finding. A host with one that cannot be read is held before its BMCs are asked.
+    pub(super) fn typed<T: Serialize + DeserializeOwned>(&self, key: &TypedFinding<T>) -> Option<T> {
+        key.decode(self.known.iter().find(|known| known.is(key.id()))?).ok()
     }
 
     /// The value of a finding, unless it is unknown.

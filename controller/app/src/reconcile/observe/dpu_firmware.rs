@@ -3,7 +3,7 @@
 use bmc::{Class, TaskState};
 use fleet::FindingId;
 use rules::{Dpu, UpdatePhase};
-use serde_json::{Value, json};
+use serde_json::Value;
 use types::Timestamp;
 
 use super::answers::{Answers, BmcReader};
@@ -31,8 +31,7 @@ impl BmcReader<'_> {
         let matches = compared.as_ref().map(|compared| compared.matches);
         let mut answers =
             vec![(Dpu::firmware_matches.into(), matches.into()), (Dpu::bmc_firmware.into(), version.into())];
-        let stored = self.machine.value(FindingId::FIRMWARE_STEP);
-        let stored: Option<DpuUpdate> = stored.and_then(|stored| serde_json::from_value(stored.clone()).ok());
+        let stored = self.machine.typed(&DpuUpdate::FINDING).flatten();
         let unknown = (Dpu::firmware_update.into(), Value::Null);
         match compared.map(|compared| compared.update) {
             Some(Some(due)) => {
@@ -43,7 +42,7 @@ impl BmcReader<'_> {
                     update.phase = self.follow(&mut update).await.unwrap_or(UpdatePhase::Running);
                 }
                 answers.push((Dpu::firmware_update.into(), update.phase.as_str().into()));
-                answers.push((FindingId::FIRMWARE_STEP, json!(update)));
+                answers.push((FindingId::FIRMWARE_STEP, DpuUpdate::FINDING.encode(&Some(update))));
             }
             _ if stored.is_none() => {}
             Some(None) => answers.extend([unknown, (FindingId::FIRMWARE_STEP, Value::Null)]),

@@ -3,7 +3,7 @@
 use bmc::Model;
 use fleet::FindingId;
 use rules::{FactId, Firmware, InstallMethod, UploadStatus};
-use serde_json::{Value, json};
+use serde_json::Value;
 use types::Timestamp;
 
 use super::{
@@ -62,7 +62,7 @@ impl BmcReader<'_> {
         self.add([format!("{} is {}, to be {}", component.name, gap.has, component.version)]);
         let (vendor, model) = (read.class, read.name);
         let step = UpdateStep { vendor, model, component: component.name.clone(), file: 0, began: 0 };
-        answers.push((FindingId::FIRMWARE_STEP, json!(step)));
+        answers.push((FindingId::FIRMWARE_STEP, UpdateStep::FINDING.encode(&step)));
         answers.extend(self.component_facts(component).await);
         Some(answers)
     }
@@ -83,7 +83,7 @@ impl BmcReader<'_> {
     }
 
     fn step(&self) -> Option<UpdateStep> {
-        serde_json::from_value(self.machine.value(FindingId::FIRMWARE_STEP)?.clone()).ok()
+        self.machine.typed(&UpdateStep::FINDING)
     }
 
     /// State of the upload.

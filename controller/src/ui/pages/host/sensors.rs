@@ -11,13 +11,17 @@ use crate::ui::parts::{ago, badge, clipped, table};
 #[derive(Serialize)]
 pub(super) struct PartFaults {
     faults: Vec<HardwareFault>,
-    /// Why its BMC cannot be read; empty if it can.
+    /// Why its BMC or its stored faults cannot be read; empty if they can.
     unread: String,
 }
 
 impl PartFaults {
     pub(super) fn of(record: &HostRecord) -> Self {
-        let (known, unread) = (KnownFaults::of(record), record.finding(&record.host.id, FindingId::SENSORS_UNREAD));
+        let known = match KnownFaults::FINDING.read_or_default(record) {
+            Ok(known) => known,
+            Err(error) => return Self { faults: Vec::new(), unread: error.to_string() },
+        };
+        let unread = record.finding(&record.host.id, FindingId::SENSORS_UNREAD);
         Self {
             faults: known.all().iter().map(|one| known.shown(&one.fault)).collect(),
             unread: unread.and_then(|found| found.value.as_str()).unwrap_or_default().to_owned(),

@@ -1,0 +1,14 @@
+//! Typed findings that the interlocks must be able to read, although their topics lie above them. Other typed findings
+//! live with their topics; `interlocks/unreadable.rs` lists them all.
+
+mod decommission;
+mod rollout;
+
+use attestation::Challenged;
+use fleet::TypedFinding;
+
+pub(crate) use decommission::{DHCP_REPORTS, DhcpReport, DhcpReports, FACTORY_RESET, is_factory_reset};
+pub(crate) use rollout::{DatedMark, Reached};
+
+/// The challenge that the host's next quote has to answer, whatever comes of that.
+pub(crate) const CHALLENGED: TypedFinding<Challenged> = TypedFinding::named("boot.challenged");
