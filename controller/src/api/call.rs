@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use app::ops::{Caller, OpError, Operations, Role};
+use app::ops::{Caller, DetailedError, OpError, Operations, Reason, Role};
 use fleet::SiteCache;
 use store::StoreError;
 use tonic::{Code, Request, Response, Status, metadata::MetadataValue};
@@ -54,27 +54,36 @@ pub(super) fn warned<T>(warning: Option<String>, answer: Result<Response<T>, Sta
     Ok(response)
 }
 
-/// The status for a call on tenants or servers, with its reason, and its field if the message begins with one.
-pub(super) fn reasoned_status(error: OpError) -> Status {
-    let (message, code) = (error.to_string(), code(&error, Code::NotFound));
-    let reason = match (error, code) {
-        (OpError::Because { reason, .. }, _) => reason,
-        (_, Code::InvalidArgument) => "invalid",
-        (_, Code::NotFound) => "not_found",
-        (_, Code::PermissionDenied) => "forbidden",
-        (_, Code::ResourceExhausted) => "limit_reached",
-        (_, Code::Aborted | Code::Unavailable) => "try_again",
-        (_, Code::Internal) => "internal",
-        _ => "refused",
+/// Returns the status for a call on tenants or servers, with its reason and its field.
+pub(super) fn reasoned_status(refusal: DetailedError) -> Status {
+    let code = code(refusal.error(), Code::NotFound);
+    let reason = match refusal.error() {
+        OpError::Because { reason, .. } => *reason,
+        _ => general_reason(code).as_str(),
     };
-    let is_field = |text: &&str| text.bytes().all(|byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'_'));
-    let field = message.split_once(": ").map(|(field, _)| field).filter(is_field).and_then(|field| field.parse().ok());
-    let mut status = Status::new(code, message);
+    let mut status = Status::new(code, refusal.to_string());
     status.metadata_mut().insert(proto::ERROR_REASON, MetadataValue::from_static(reason));
-    if let Some(field) = field {
+    // Clients get only the names of top-level fields. A path such as `rules[1].source` is in the message alone.
+    if let Some(field) = refusal.field()
+        && !field.contains(['.', '['])
+        && let Ok(field) = field.parse()
+    {
         status.metadata_mut().insert(proto::ERROR_FIELD, field);
     }
     status
+}
+
+/// Returns the reason for a refusal whose operation has given none.
+fn general_reason(code: Code) -> Reason {
+    match code {
+        Code::InvalidArgument => Reason::Invalid,
+        Code::NotFound => Reason::NotFound,
+        Code::PermissionDenied => Reason::Forbidden,
+        Code::ResourceExhausted => Reason::LimitReached,
+        Code::Aborted | Code::Unavailable => Reason::TryAgain,
+        Code::Internal => Reason::Internal,
+        _ => Reason::Refused,
+    }
 }
 
 /// The status for agents and tenants. A row that the store misses is never `NOT_FOUND`: a DPU that gets it isolates its
@@ -125,6 +134,14 @@ fn code(error: &OpError, missing: Code) -> Code {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_field_comes_from_the_error_and_never_from_its_message() {
+        let field_of = |refusal| reasoned_status(refusal).metadata().get(proto::ERROR_FIELD).cloned();
+        assert_eq!(field_of(app::ops::invalid_field("name", "is missing")).unwrap(), "name");
+        assert!(field_of(app::ops::invalid_field("rules[1].source", "is missing")).is_none());
+        assert!(field_of(OpError::Unavailable("timeout: try again".to_owned()).into()).is_none());
+    }
 
     #[test]
     fn a_missing_row_never_isolates_a_host() {

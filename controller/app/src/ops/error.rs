@@ -6,6 +6,7 @@ use fleet::InstanceId;
 use proto::{ConfigVersion, MachineId};
 use store::StoreError;
 
+use super::reason::Reason;
 use crate::{
     act::WorkFault,
     network::{AddressError, SecurityGroupError, VpcError},
@@ -81,7 +82,7 @@ pub enum OpError {
     /// A refusal that clients tell from others of its kind.
     #[error("{error}")]
     Because {
-        /// A word that stays the same, e.g. `quota_exceeded`.
+        /// The word of a [`Reason`], such as `quota_exceeded`.
         reason: &'static str,
         /// The refusal.
         error: Box<OpError>,
@@ -91,19 +92,22 @@ pub enum OpError {
     Store(#[from] StoreError),
 }
 
-/// The error for an invalid field of a request.
+/// Returns the error for an invalid field of a request. Only its message names the field: an operation that returns a
+/// `DetailedError` uses `invalid_field` instead.
 pub fn invalid(field: &(impl Display + ?Sized), error: impl Display) -> OpError {
     OpError::InvalidArgument(format!("{field}: {error}"))
 }
 
-/// One error for several invalid fields, each of which names itself.
-pub(super) fn invalid_fields(errors: &[impl Display]) -> OpError {
-    OpError::InvalidArgument(errors.iter().map(ToString::to_string).collect::<Vec<_>>().join("; "))
-}
-
 impl OpError {
-    pub(super) fn because(self, reason: &'static str) -> Self {
-        Self::Because { reason, error: Box::new(self) }
+    /// Adds the reason by which clients tell this refusal from others of its kind.
+    pub(super) fn because(self, reason: Reason) -> Self {
+        Self::Because { reason: reason.as_str(), error: Box::new(self) }
+    }
+
+    /// Returns true if the operation has given this reason. Most errors have only their kind, and no reason.
+    #[must_use]
+    pub fn is_because(&self, reason: Reason) -> bool {
+        matches!(self, Self::Because { reason: given, .. } if *given == reason.as_str())
     }
 }
 

@@ -5,7 +5,11 @@ use std::fmt::Display;
 use fleet::InstanceId;
 use proto::{ConfigVersion, MachineId, MachineKind, common, forge};
 
-use super::error::{OpError, invalid};
+use super::{
+    detailed_error::{DetailedError, field_error, invalid_field},
+    error::{OpError, invalid},
+    reason::Reason,
+};
 
 /// Limit for names, ids and sources, in bytes.
 const MAX_NAME_BYTES: usize = 256;
@@ -39,49 +43,65 @@ pub fn instance_id(field: &str, id: Option<&common::InstanceId>) -> Result<Insta
 
 /// An optional version. An empty text counts as absent; an invalid one is refused.
 pub fn optional_version(field: &str, text: Option<&str>) -> Result<Option<ConfigVersion>, OpError> {
-    text.filter(|text| !text.is_empty()).map(|text| text.parse().map_err(|error| invalid(field, error))).transpose()
+    Ok(parse_version(field, text)?)
+}
+
+/// Works like [`optional_version`], and keeps the field in its error.
+pub(super) fn parse_version(field: &str, text: Option<&str>) -> Result<Option<ConfigVersion>, DetailedError> {
+    text.filter(|text| !text.is_empty())
+        .map(|text| text.parse().map_err(|error| invalid_field(field, error)))
+        .transpose()
 }
 
 /// Refuses a request whose field `version` is given, and is not the current one.
-pub(super) fn check_version(sent: &str, current: ConfigVersion) -> Result<(), OpError> {
-    let Some(sent) = optional_version("version", Some(sent))?.filter(|sent| *sent != current) else { return Ok(()) };
-    Err(OpError::Conflict(format!("version: it is {current} now, not {sent}: read it again")).because("stale_version"))
+pub(super) fn check_version(sent: &str, current: ConfigVersion) -> Result<(), DetailedError> {
+    let Some(sent) = parse_version("version", Some(sent))?.filter(|sent| *sent != current) else { return Ok(()) };
+    Err(field_error(OpError::Conflict, "version", format!("it is {current} now, not {sent}: read it again"))
+        .because(Reason::StaleVersion))
 }
 
 /// Like [`check_version`], but accepts an outdated version if the request changes nothing. A client that repeats its
 /// request after a timeout sends the version from before its own change.
-pub(super) fn check_version_of_change(sent: &str, current: ConfigVersion, is_change: bool) -> Result<(), OpError> {
-    if is_change { check_version(sent, current) } else { optional_version("version", Some(sent)).map(drop) }
+pub(super) fn check_version_of_change(
+    sent: &str,
+    current: ConfigVersion,
+    is_change: bool,
+) -> Result<(), DetailedError> {
+    if is_change { check_version(sent, current) } else { parse_version("version", Some(sent)).map(drop) }
 }
 
 /// A short text without control characters.
-pub(super) fn short_text(field: &(impl Display + ?Sized), text: &str) -> Result<String, OpError> {
-    check_length(field, text, MAX_NAME_BYTES)?;
+pub(super) fn short_text(field: &(impl Display + ?Sized), text: &str) -> Result<String, DetailedError> {
+    check_bytes(field, text, MAX_NAME_BYTES)?;
     if text.chars().any(char::is_control) {
-        return Err(invalid(field, "has control characters"));
+        return Err(invalid_field(field, "has control characters"));
     }
     Ok(text.to_owned())
 }
 
 /// A short text that is not empty.
-pub(super) fn required_text(field: &(impl Display + ?Sized), text: &str) -> Result<String, OpError> {
-    if text.trim().is_empty() { Err(invalid(field, "is missing")) } else { short_text(field, text) }
+pub(super) fn required_text(field: &(impl Display + ?Sized), text: &str) -> Result<String, DetailedError> {
+    if text.trim().is_empty() { Err(invalid_field(field, "is missing")) } else { short_text(field, text) }
 }
 
 /// Checks a text for people, which may have several lines.
-pub(super) fn check_description(field: &str, text: &str) -> Result<(), OpError> {
-    check_length(field, text, MAX_DESCRIPTION_BYTES)
+pub(super) fn check_description(field: &str, text: &str) -> Result<(), DetailedError> {
+    check_bytes(field, text, MAX_DESCRIPTION_BYTES)
 }
 
 /// Refuses a text of more than `max` bytes.
 pub fn check_length(field: &(impl Display + ?Sized), text: &str, max: usize) -> Result<(), OpError> {
-    if text.len() > max { Err(invalid(field, format_args!("is longer than {max} bytes"))) } else { Ok(()) }
+    Ok(check_bytes(field, text, max)?)
+}
+
+fn check_bytes(field: &(impl Display + ?Sized), text: &str, max: usize) -> Result<(), DetailedError> {
+    if text.len() > max { Err(invalid_field(field, format_args!("is longer than {max} bytes"))) } else { Ok(()) }
 }
 
 /// Checks the name of a VPC, a group, a service, a rack or a tenant.
-pub(super) fn check_name(field: &str, text: &str) -> Result<(), OpError> {
+pub(super) fn check_name(field: &str, text: &str) -> Result<(), DetailedError> {
     if text.is_empty() || text.len() > MAX_RESOURCE_NAME_BYTES || text.chars().any(char::is_control) {
-        return Err(invalid(
+        return Err(invalid_field(
             field,
             format!("must have 1 to {MAX_RESOURCE_NAME_BYTES} bytes without control characters"),
         ));
@@ -90,10 +110,10 @@ pub(super) fn check_name(field: &str, text: &str) -> Result<(), OpError> {
 }
 
 /// Checks the name, the description and the labels of an instance or a partition.
-pub(super) fn check_metadata(metadata: forge::Metadata) -> Result<forge::Metadata, OpError> {
+pub(super) fn check_metadata(metadata: forge::Metadata) -> Result<forge::Metadata, DetailedError> {
     short_text("metadata.name", &metadata.name)?;
     if metadata.labels.len() > MAX_LABELS {
-        return Err(invalid("metadata.labels", format_args!("more than {MAX_LABELS} labels")));
+        return Err(invalid_field("metadata.labels", format_args!("more than {MAX_LABELS} labels")));
     }
     check_description("metadata.description", &metadata.description)?;
     for (index, label) in metadata.labels.iter().enumerate() {

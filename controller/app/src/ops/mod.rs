@@ -7,12 +7,15 @@
 //! restore, record the audit event, and hand the changed hosts to the reconciler. Operations never move a host to
 //! another state; the rules do.
 //!
+//! An operation whose clients are told the refused field returns a [`DetailedError`].
+//!
 //! To add one: declare its call with its permission in `proto/`, write the method in its topic's file here, and call it from the service's
 //! `handlers.rs` in the daemon. `quarantine` is a short example.
 
 mod boot;
 mod caller;
 mod context;
+mod detailed_error;
 mod dpus;
 mod error;
 mod evidence;
@@ -24,6 +27,8 @@ mod instances;
 mod names;
 mod networks;
 mod paging;
+mod plain_errors;
+mod reason;
 mod restore;
 mod rollout;
 mod rule_packs;
@@ -35,6 +40,7 @@ mod vacancies;
 
 pub use caller::{Caller, Permission, Role, WorkScope};
 pub use context::Operations;
+pub use detailed_error::{DetailedError, invalid_field};
 pub use dpus::bundle::BundleRequest;
 pub use dpus::config::{ConfigPoll, DpuConfig};
 pub use dpus::config_watch::{ConfigDigest, ConfigState};
@@ -48,5 +54,6 @@ pub use hosts::inventory::host_labels;
 pub use hosts::work::{WorkDetails, names_segments, reportable_facts};
 pub(crate) use names::cached_host;
 pub use paging::{Page, PageSize, invalid_page_token};
+pub use reason::Reason;
 pub use restore::fencing::RunningVersions;
 pub use settings::OperationSettings;

@@ -6,7 +6,10 @@ use serde::{Serialize, de::DeserializeOwned};
 use serde_json::json;
 use types::Timestamp;
 
-use super::error::{OpError, invalid};
+use super::{
+    detailed_error::{DetailedError, invalid_field},
+    error::OpError,
+};
 
 /// How many entries a response has.
 #[derive(Debug, Clone, Copy)]
@@ -28,7 +31,12 @@ impl PageSize {
 /// The error for a token that no page has returned.
 #[must_use]
 pub fn invalid_page_token() -> OpError {
-    invalid("page_token", "is not the next_page_token of this list")
+    page_token_error().into()
+}
+
+/// Returns [`invalid_page_token`] with its field. The methods of [`Page`] fail for no other cause.
+pub(super) fn page_token_error() -> DetailedError {
+    invalid_field("page_token", "is not the next_page_token of this list")
 }
 
 /// A requested page of a list.

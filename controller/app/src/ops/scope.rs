@@ -26,7 +26,8 @@
 
 use super::{
     caller::{Caller, Role},
-    error::{OpError, invalid},
+    detailed_error::{DetailedError, field_error, invalid_field},
+    error::OpError,
     fields::check_name,
 };
 
@@ -69,22 +70,22 @@ impl Caller {
     }
 
     /// Checks the name of a new VPC or security group, and returns the name under which to store it.
-    pub(super) fn name_to_store(&self, name: &str) -> Result<String, OpError> {
+    pub(super) fn name_to_store(&self, name: &str) -> Result<String, DetailedError> {
         check_name("name", name)?;
         let Some(tenant) = self.tenant() else { return Ok(name.to_owned()) };
         if name.contains('@') {
-            return Err(invalid("name", "must not have `@`"));
+            return Err(invalid_field("name", "must not have `@`"));
         }
         let stored = format!("{name}@{tenant}");
         if check_name("name", &stored).is_err() {
-            return Err(invalid("name", "is too long beside the tenant's name"));
+            return Err(invalid_field("name", "is too long beside the tenant's name"));
         }
         Ok(stored)
     }
 
     /// Returns the tenant that a request is for: the one that it names in `field`, or else the caller's own. The result
     /// is empty if there is neither. A bound caller that names another tenant is refused.
-    pub(super) fn tenant_for(&self, field: &str, named: &str) -> Result<String, OpError> {
+    pub(super) fn tenant_for(&self, field: &str, named: &str) -> Result<String, DetailedError> {
         let names_another = !named.is_empty() && !self.sees(named);
         self.leave_to_operators(field, names_another, "acting for another tenant")?;
         Ok(self.tenant().unwrap_or(named).to_owned())
@@ -92,9 +93,9 @@ impl Caller {
 
     /// Refuses a bound caller an option of a request, if the option `is_asked` for. All other callers pass, also the
     /// service that acts for all tenants. `option` describes it in the message.
-    pub(super) fn leave_to_operators(&self, field: &str, is_asked: bool, option: &str) -> Result<(), OpError> {
+    pub(super) fn leave_to_operators(&self, field: &str, is_asked: bool, option: &str) -> Result<(), DetailedError> {
         if is_asked && self.tenant().is_some() {
-            return Err(OpError::PermissionDenied(format!("{field}: {option} is not for {self}")));
+            return Err(field_error(OpError::PermissionDenied, field, format!("{option} is not for {self}")));
         }
         Ok(())
     }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use app::ops::{Caller, OpError, Operations, Permission, invalid};
+use app::ops::{Caller, DetailedError, Operations, Permission, Reason, invalid_field};
 use fleet::{SecurityGroup, SecurityRule};
 use proto::site;
 use serde::Serialize;
@@ -45,13 +45,13 @@ pub(super) async fn update_group(
     ops: &Operations,
     caller: &Caller,
     request: &site::UpdateSecurityGroupRequest,
-) -> Result<site::SecurityGroup, OpError> {
+) -> Result<site::SecurityGroup, DetailedError> {
     caller.require(Permission::ManageBelongings)?;
     let mut tries_left = if request.version.is_empty() { 8 } else { 0 };
     loop {
         let group = changed(group_to_proto(ops.security_group(caller, &request.name).await?), request)?;
-        match ops.put_security_group(caller, group).await {
-            Err(OpError::Because { reason: "stale_version", .. }) if tries_left > 0 => tries_left -= 1,
+        match ops.put_security_group_detailed(caller, group).await {
+            Err(refusal) if refusal.error().is_because(Reason::StaleVersion) && tries_left > 0 => tries_left -= 1,
             done => return done.map(group_to_proto),
         }
     }
@@ -60,10 +60,13 @@ pub(super) async fn update_group(
 fn changed(
     mut group: site::SecurityGroup,
     request: &site::UpdateSecurityGroupRequest,
-) -> Result<site::SecurityGroup, OpError> {
+) -> Result<site::SecurityGroup, DetailedError> {
     let mut ids = BTreeSet::from_iter(group.rules.iter().map(|rule| rule.id.clone()));
     if let Some(unknown) = request.remove_rules.iter().find(|id| !ids.contains(*id)) {
-        return Err(invalid("remove_rules", format_args!("the group has no rule `{}`", unknown.escape_default())));
+        return Err(invalid_field(
+            "remove_rules",
+            format_args!("the group has no rule `{}`", unknown.escape_default()),
+        ));
     }
     let gone = BTreeSet::from_iter(request.remove_rules.iter().chain(request.add_rules.iter().map(|rule| &rule.id)));
     group.rules.retain(|rule| !gone.contains(&rule.id));

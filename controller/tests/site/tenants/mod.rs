@@ -1,6 +1,7 @@
 //! Tenants with credentials of their own, through the HTTP API of a controller that asks for credentials.
 
 mod capacity;
+mod errors;
 mod records;
 mod released_calls;
 mod scope;
@@ -63,7 +64,12 @@ impl Client {
 
     async fn call(&self, line: &str, body: Value) -> (u16, Value) {
         let response = self.send(line, body, &[]).await;
-        (response.status().as_u16(), serde_json::from_str(&response.text().await.unwrap()).unwrap_or_default())
+        let status = response.status().as_u16();
+        let answer: Value = serde_json::from_str(&response.text().await.unwrap()).unwrap_or_default();
+        if status >= 400 && answer["reason"].is_string() {
+            assert_field_fits_message(&answer);
+        }
+        (status, answer)
     }
 
     async fn must(&self, line: &str, body: Value) -> Value {
@@ -92,6 +98,14 @@ impl Client {
         tenant.must("POST vpcs", json!({ "name": "blue" })).await;
         tenant
     }
+}
+
+/// Fails if a refusal's message begins with a field that its `field` lacks, as when a `DetailedError` has been an `OpError`
+/// on its way.
+fn assert_field_fits_message(refusal: &Value) {
+    let is_field = |text: &&str| text.bytes().all(|byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'_'));
+    let start = refusal["message"].as_str().unwrap().split_once(": ").map(|(start, _)| start);
+    assert_eq!(refusal["field"].as_str(), start.filter(is_field), "{refusal}");
 }
 
 /// One field of each entry of a list, with spaces between them.

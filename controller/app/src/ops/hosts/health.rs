@@ -215,7 +215,8 @@ impl Operations {
 
     async fn report_subject(&self, name: &str) -> Result<Subject, OpError> {
         if let Some(rack) = name.strip_prefix("rack/") {
-            return check_name("rack", rack).map(|()| Subject::Rack(rack.to_owned()));
+            check_name("rack", rack)?;
+            return Ok(Subject::Rack(rack.to_owned()));
         }
         let host = self.store.cached().await?.find_one_machine(name)?.ok_or_else(|| {
             OpError::NotFound(format!("no host or DPU is named `{:.80}`", name.escape_default().to_string()))

@@ -14,7 +14,8 @@ use store::Tx;
 
 use crate::ops::{
     context::Operations,
-    error::{OpError, invalid},
+    detailed_error::{DetailedError, field_error, invalid_field},
+    error::OpError,
 };
 
 const FIELD: &str = "config.infiniband.ib_interfaces";
@@ -31,7 +32,7 @@ impl Operations {
         config: &mut forge::InstanceConfig,
         tenant: &str,
         record: &HostRecord,
-    ) -> Result<(), OpError> {
+    ) -> Result<(), DetailedError> {
         let before = record.instance.as_ref().and_then(|instance| instance.config.infiniband.as_ref());
         let is_new =
             |wishes: &&mut forge::InstanceInfinibandConfig| **wishes != Default::default() && before != Some(&**wishes);
@@ -39,8 +40,8 @@ impl Operations {
         let all_ports = wishes.all_ports_partition_id.take();
         let field = if all_ports.is_some() { ALL_PORTS } else { FIELD };
         let standing = Standing::of(record, self.queries.switches());
-        let standing = standing.ok_or_else(|| invalid(field, "nobody on this site does that"))?;
-        let refuse = |field: &str, why: String| Err(OpError::FailedPrecondition(format!("{field}: {why}")));
+        let standing = standing.ok_or_else(|| invalid_field(field, "nobody on this site does that"))?;
+        let refuse = |field: &str, why: String| Err(field_error(OpError::FailedPrecondition, field, why));
         if !self.queries.rules().of(record).declares_infiniband_members() {
             return refuse(
                 field,
@@ -49,28 +50,28 @@ impl Operations {
         }
         if let Some(id) = all_ports {
             if !wishes.ib_interfaces.is_empty() {
-                return Err(invalid(ALL_PORTS, "cannot be given with `ib_interfaces`"));
+                return Err(invalid_field(ALL_PORTS, "cannot be given with `ib_interfaces`"));
             }
             partition_of(tx, ALL_PORTS, Some(&id), tenant).await?;
             wishes.ib_interfaces = on_cabled_ports(&standing, &id);
             if wishes.ib_interfaces.is_empty() {
-                return Err(invalid(ALL_PORTS, "the host has no cabled InfiniBand port"));
+                return Err(invalid_field(ALL_PORTS, "the host has no cabled InfiniBand port"));
             }
         }
         let (mut named, mut unusable) = (BTreeSet::new(), None);
         for (index, interface) in wishes.ib_interfaces.iter().enumerate() {
             let at = |name: &str| format!("{FIELD}[{index}].{name}");
             if interface.function_type != i32::from(InterfaceFunctionType::Physical) {
-                return Err(invalid(&at("function_type"), "only physical functions have InfiniBand"));
+                return Err(invalid_field(&at("function_type"), "only physical functions have InfiniBand"));
             }
             if interface.virtual_function_id.is_some() {
-                return Err(invalid(&at("virtual_function_id"), "only physical functions have InfiniBand"));
+                return Err(invalid_field(&at("virtual_function_id"), "only physical functions have InfiniBand"));
             }
             let partition =
                 partition_of(tx, &at("ib_partition_id"), interface.ib_partition_id.as_ref(), tenant).await?;
             let port = standing.stored.named_by(interface).ok_or_else(|| absent(&standing, interface, at))?;
             if !named.insert(port.guid) {
-                return Err(invalid(&at("device_instance"), "names the port of another interface"));
+                return Err(invalid_field(&at("device_instance"), "names the port of another interface"));
             }
             if standing.asked.get(&port.guid) != Some(&partition) {
                 unusable = unusable.or_else(|| obstacle(&standing, port).map(|why| (format!("{FIELD}[{index}]"), why)));
@@ -87,15 +88,19 @@ fn obstacle(standing: &Standing<'_>, port: &Port) -> Option<String> {
     open.or_else(|| (!is_active).then(|| format!("the port {} is not active", port.name())))
 }
 
-fn absent(standing: &Standing<'_>, interface: &InstanceIbInterfaceConfig, at: impl Fn(&str) -> String) -> OpError {
+fn absent(
+    standing: &Standing<'_>,
+    interface: &InstanceIbInterfaceConfig,
+    at: impl Fn(&str) -> String,
+) -> DetailedError {
     match standing.stored.of_model(&interface.device, interface.vendor.as_deref()).count() {
         0 => {
             let models =
                 BTreeSet::from_iter(standing.stored.of_model("", None).map(|port| format!("`{}`", port.device)));
             let has = if models.is_empty() { "none".to_owned() } else { Vec::from_iter(models).join(", ") };
-            invalid(&at("device"), format_args!("the host has no such InfiniBand adapter; it has {has}"))
+            invalid_field(&at("device"), format_args!("the host has no such InfiniBand adapter; it has {has}"))
         }
-        count => invalid(&at("device_instance"), format_args!("the host has {count} such ports, counted from 0")),
+        count => invalid_field(&at("device_instance"), format_args!("the host has {count} such ports, counted from 0")),
     }
 }
 
@@ -105,10 +110,14 @@ async fn partition_of(
     field: &str,
     id: Option<&common::IbPartitionId>,
     tenant: &str,
-) -> Result<IbPartitionId, OpError> {
-    let id = id.ok_or_else(|| invalid(field, "is missing"))?.value.parse().map_err(|error| invalid(field, error))?;
+) -> Result<IbPartitionId, DetailedError> {
+    let id = id
+        .ok_or_else(|| invalid_field(field, "is missing"))?
+        .value
+        .parse()
+        .map_err(|error| invalid_field(field, error))?;
     let is_usable = tx.partition(id).await?.is_some_and(|one| one.tenant == tenant && !one.is_terminating);
-    if is_usable { Ok(id) } else { Err(invalid(field, "the tenant has no such partition")) }
+    if is_usable { Ok(id) } else { Err(invalid_field(field, "the tenant has no such partition")) }
 }
 
 fn on_cabled_ports(standing: &Standing<'_>, partition: &common::IbPartitionId) -> Vec<InstanceIbInterfaceConfig> {

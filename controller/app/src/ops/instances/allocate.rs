@@ -23,7 +23,8 @@ use crate::{
     ops::{
         caller::{Caller, Permission},
         context::Operations,
-        error::{OpError, invalid},
+        detailed_error::{DetailedError, field_error, invalid_field},
+        error::OpError,
         fields::{check_metadata, instance_id, machine_id, short_text},
         networks::limits::check_size,
         restore::fencing::fenced_addresses,
@@ -116,7 +117,7 @@ impl Operations {
     ) -> Result<Vec<forge::Instance>, OpError> {
         caller.require(Permission::ManageInstances)?;
         caller.leave_to_operators("instance_requests", true, "choosing hosts")?;
-        self.allocate_together(caller, requests, InstanceNames::Any).await
+        Ok(self.allocate_together(caller, requests, InstanceNames::Any).await?)
     }
 
     /// The same for hosts that the caller may not have chosen itself.
@@ -125,13 +126,12 @@ impl Operations {
         caller: &Caller,
         requests: Vec<forge::InstanceAllocationRequest>,
         names: InstanceNames,
-    ) -> Result<Vec<forge::Instance>, OpError> {
+    ) -> Result<Vec<forge::Instance>, DetailedError> {
         if requests.len() > MAX_BATCH_SIZE {
-            return Err(invalid("instance_requests", format_args!("more than {MAX_BATCH_SIZE} instances")));
+            return Err(invalid_field("instance_requests", format_args!("more than {MAX_BATCH_SIZE} instances")));
         }
-        let at = |index: usize, error: OpError| OpError::InBatch { index, error: Box::new(error) };
         let wanted = requests.into_iter().enumerate();
-        let wanted = wanted.map(|(index, one)| self.allocation(caller, one).map_err(|refusal| at(index, refusal)));
+        let wanted = wanted.map(|(index, one)| self.allocation(caller, one).map_err(|refusal| refusal.in_batch(index)));
         let wanted = wanted.collect::<Result<Vec<_>, _>>()?;
         let spared: Arc<[IpAddr]> = wanted.iter().flat_map(|one| requested_addresses(&one.network)).collect();
         let (site, now) = (&*self.active_network()?, Timestamp::now());
@@ -140,7 +140,7 @@ impl Operations {
         for (index, one) in wanted.into_iter().enumerate() {
             let one = Allocation { spared: Arc::clone(&spared), ..one };
             let one = self.allocate_in(&mut tx, caller, site, one, None, now).await;
-            allocated.push(one.map_err(|refusal| at(index, refusal))?);
+            allocated.push(one.map_err(|refusal| refusal.in_batch(index))?);
         }
         let added = Vec::from_iter(allocated.iter().map(|one| &one.instance));
         if names == InstanceNames::Unique {
@@ -152,21 +152,25 @@ impl Operations {
         Ok(allocated.into_iter().map(|one| self.view_allocated(one)).collect())
     }
 
-    fn allocation(&self, caller: &Caller, request: forge::InstanceAllocationRequest) -> Result<Allocation, OpError> {
+    fn allocation(
+        &self,
+        caller: &Caller,
+        request: forge::InstanceAllocationRequest,
+    ) -> Result<Allocation, DetailedError> {
         let by_name = |refusal| {
             let name = &request.machine_id.as_ref().filter(|_| caller.role().has(Permission::Read)).map(|id| &id.id);
             name.and_then(|name| Some(self.store.cached_now()?.find(name).ok()?.host.id)).ok_or(refusal)
         };
         let host = machine_id("machine_id", request.machine_id.as_ref()).or_else(by_name)?;
         if host.kind() != MachineKind::Host {
-            return Err(invalid("machine_id", format_args!("`{host}` is not a host")));
+            return Err(invalid_field("machine_id", format_args!("`{host}` is not a host")));
         }
-        let mut config = request.config.ok_or_else(|| invalid("config", "is missing"))?;
+        let mut config = request.config.ok_or_else(|| invalid_field("config", "is missing"))?;
         scope_config(caller, &mut config, None)?;
         let tenant = check_config(&config)?;
         normalize_os(&mut config, None)?;
         self.check_fulfilled(&config, None)?;
-        let network = config.network.clone().ok_or_else(|| invalid("config.network", "is missing"))?;
+        let network = config.network.clone().ok_or_else(|| invalid_field("config.network", "is missing"))?;
         let metadata = check_metadata(request.metadata.unwrap_or_default())?;
         let id = request.instance_id.as_ref().map(|id| instance_id("instance_id", Some(id))).transpose()?;
         let instance_type = request.instance_type_id.filter(|wanted| !wanted.is_empty());
@@ -202,7 +206,7 @@ impl Operations {
         wanted: Allocation,
         accepted: Option<HostRecord>,
         now: Timestamp,
-    ) -> Result<Allocated, OpError> {
+    ) -> Result<Allocated, DetailedError> {
         let Allocation { host, id, instance_type, tenant, mut config, network, metadata, allow_unhealthy, spared } =
             wanted;
         let is_accepted = accepted.is_some();
@@ -216,20 +220,24 @@ impl Operations {
         let of_host = &record.host.instance_type;
         if let Some(wanted) = instance_type.filter(|wanted| Some(wanted) != of_host.as_ref()) {
             let has = of_host.as_ref().map_or_else(|| "no type".to_owned(), |has| format!("type `{has}`"));
-            return Err(invalid("instance_type_id", format_args!("the host has {has}, not `{wanted}`")));
+            return Err(invalid_field("instance_type_id", format_args!("the host has {has}, not `{wanted}`")));
         }
         if let Some(instance) = &record.instance {
-            return Err(OpError::HostTaken { host, instance: instance.id });
+            return Err(OpError::HostTaken { host, instance: instance.id }.into());
         }
         if !is_accepted && let Some(refusal) = self.allocation_refusal(&record, &tenant, allow_unhealthy) {
             let reason = self.refusal_for(caller, &record, Prevented::Allocation, refusal);
-            return Err(OpError::Unallocatable { host, reason });
+            return Err(OpError::Unallocatable { host, reason }.into());
         }
         if let Some(id) = id
             && let Some(held) = tx.addresses_of(&id.to_string()).await?.first()
         {
             // The id of an existing instance, or of a deleted one that DPUs may still run.
-            return Err(OpError::AlreadyExists(format!("instance_id: {id} holds address {} already", held.address)));
+            return Err(field_error(
+                OpError::AlreadyExists,
+                "instance_id",
+                format!("{id} holds address {} already", held.address),
+            ));
         }
         let id = id.unwrap_or_else(|| InstanceId::at(now));
         check_group(tx, &mut config, &tenant).await?;
@@ -240,7 +248,7 @@ impl Operations {
         let interfaces = self.admitted_interfaces(&network, &vpcs, &tenant, &record, &[])?;
         let in_use = &fenced_addresses(&self.store);
         let wanted = Wanted { interfaces: &interfaces, present: &[], spared: &spared, in_use };
-        let interfaces = allocate_sparing(tx, site, &vpcs, id, wanted, now).await?;
+        let interfaces = allocate_sparing(tx, site, &vpcs, id, wanted, now).await.map_err(OpError::from)?;
         let mut instance = Instance {
             id,
             host,
@@ -297,12 +305,16 @@ impl Operations {
 }
 
 /// Refuses instances of one tenant that `tx` has added, if another that is not being released has one of their names.
-async fn check_unique(tx: &mut Tx, added: &[&Instance]) -> Result<(), OpError> {
+async fn check_unique(tx: &mut Tx, added: &[&Instance]) -> Result<(), DetailedError> {
     let Some(first) = added.first() else { return Ok(()) };
     let mut others = tx.instances_using(Used::Tenant(&first.tenant)).await?;
     others.retain(|other| other.deletion_requested_at.is_none() && added.iter().all(|one| one.id != other.id));
     let is_taken =
         |one: &&&Instance| others.iter().any(|other| other.metadata.name.eq_ignore_ascii_case(&one.metadata.name));
     let Some(one) = added.iter().find(is_taken) else { return Ok(()) };
-    Err(OpError::Conflict(format!("name: `{}` was taken meanwhile: repeat the request", one.metadata.name)))
+    Err(field_error(
+        OpError::Conflict,
+        "name",
+        format!("`{}` was taken meanwhile: repeat the request", one.metadata.name),
+    ))
 }

@@ -8,7 +8,8 @@ use crate::{
     network::{SecurityGroupError, check_security_group},
     ops::{
         caller::Caller,
-        error::{OpError, invalid},
+        detailed_error::{DetailedError, invalid_field},
+        error::OpError,
         fields::required_text,
         networks::security_group::group_of,
     },
@@ -18,12 +19,12 @@ use crate::{
 const MAX_CONFIG_BYTES: usize = 128 << 10;
 
 /// Checks the tenant part of a config, and returns the tenant.
-pub(super) fn check_config(config: &forge::InstanceConfig) -> Result<String, OpError> {
+pub(super) fn check_config(config: &forge::InstanceConfig) -> Result<String, DetailedError> {
     let size = config.encoded_len();
     if size > MAX_CONFIG_BYTES {
-        return Err(invalid("config", format_args!("{size} bytes are more than {MAX_CONFIG_BYTES}")));
+        return Err(invalid_field("config", format_args!("{size} bytes are more than {MAX_CONFIG_BYTES}")));
     }
-    let tenant = config.tenant.as_ref().ok_or_else(|| invalid("config.tenant", "is missing"))?;
+    let tenant = config.tenant.as_ref().ok_or_else(|| invalid_field("config.tenant", "is missing"))?;
     let organization = required_text("config.tenant.tenant_organization_id", &tenant.tenant_organization_id)?;
     if let Some(hostname) = tenant.hostname.as_deref().filter(|hostname| !hostname.is_empty()) {
         let is_allowed = |character| matches!(character, b'a'..=b'z' | b'A'..=b'Z' | b'0'..=b'9' | b'-');
@@ -33,7 +34,7 @@ pub(super) fn check_config(config: &forge::InstanceConfig) -> Result<String, OpE
             || hostname.ends_with('-')
         {
             let error = format!("`{}` is not a host name", types::excerpt(hostname).escape_default());
-            return Err(invalid("config.tenant.hostname", error));
+            return Err(invalid_field("config.tenant.hostname", error));
         }
     }
     Ok(organization)
@@ -44,7 +45,7 @@ pub(super) fn scope_config(
     caller: &Caller,
     config: &mut forge::InstanceConfig,
     before: Option<&forge::InstanceConfig>,
-) -> Result<(), OpError> {
+) -> Result<(), DetailedError> {
     if caller.tenant().is_none() {
         return Ok(());
     }
@@ -58,7 +59,11 @@ pub(super) fn scope_config(
 }
 
 /// Refuses a config that names a security group which its tenant does not have, and gives that its stored name.
-pub(super) async fn check_group(tx: &mut Tx, config: &mut forge::InstanceConfig, tenant: &str) -> Result<(), OpError> {
+pub(super) async fn check_group(
+    tx: &mut Tx,
+    config: &mut forge::InstanceConfig,
+    tenant: &str,
+) -> Result<(), DetailedError> {
     if let Some(name) = config.network_security_group_id.as_mut().filter(|name| !name.is_empty())
         && let Some(group) = group_of(tx, tenant, name).await?
     {
@@ -66,7 +71,7 @@ pub(super) async fn check_group(tx: &mut Tx, config: &mut forge::InstanceConfig,
         return Ok(());
     }
     check_security_group(tx, config.network_security_group_id.as_deref(), tenant).await.map_err(|error| match error {
-        SecurityGroupError::Unknown { .. } => invalid("config.network_security_group_id", error),
-        error => error.into(),
+        SecurityGroupError::Unknown { .. } => invalid_field("config.network_security_group_id", error),
+        error => OpError::from(error).into(),
     })
 }

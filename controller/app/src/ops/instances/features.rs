@@ -7,7 +7,7 @@ use fleet::{Instance, OthersFulfil, PortFunction};
 use prost::Message;
 use proto::forge::{self, instance_operating_system_config::Variant};
 
-use crate::ops::error::OpError;
+use crate::ops::detailed_error::{DetailedError, FieldFault, invalid_fields};
 
 /// A requested feature: its field within the config, and its value.
 #[derive(Debug, PartialEq)]
@@ -19,20 +19,26 @@ struct Feature {
     by: Option<OthersFulfil>,
 }
 
+impl Feature {
+    fn fault(&self, why: String) -> FieldFault {
+        FieldFault { field: format!("config.{}", self.field), why }
+    }
+}
+
 /// Refuses a config with a feature that nobody fulfils. Those that `before` has already stay: an instance from
 /// schema 5 can have them.
 pub(super) fn check_features(
     config: &forge::InstanceConfig,
     before: Option<&forge::InstanceConfig>,
     delegated: &BTreeSet<OthersFulfil>,
-) -> Result<(), OpError> {
+) -> Result<(), DetailedError> {
     let (features, former) = (requested(config), before.map(requested).unwrap_or_default());
     let unmet = features
         .iter()
         .filter(|feature| !feature.by.is_some_and(|by| delegated.contains(&by)) && !former.contains(feature));
-    let errors: Vec<String> =
-        unmet.map(|feature| format!("config.{}: nobody on this site does that", feature.field)).collect();
-    if errors.is_empty() { Ok(()) } else { Err(OpError::InvalidArgument(errors.join("; "))) }
+    let faults: Vec<FieldFault> =
+        unmet.map(|feature| feature.fault("nobody on this site does that".to_owned())).collect();
+    if faults.is_empty() { Ok(()) } else { Err(invalid_fields(faults)) }
 }
 
 /// Refuses features that the instance's interfaces cannot fulfil. Those that were not fulfilled `before` either stay:
@@ -42,12 +48,11 @@ pub(super) fn check_interfaces_serve(
     instance: &Instance,
     before: Option<&Instance>,
     site: &rules::Site,
-) -> Result<(), OpError> {
+) -> Result<(), DetailedError> {
     let former = before.map(|before| unserved(&before.config, before, site)).unwrap_or_default();
     let unmet = unserved(config, instance, site).into_iter().filter(|one| !former.contains(one));
-    let errors: Vec<String> =
-        unmet.map(|(feature, needs)| format!("config.{}: needs {needs}", feature.field)).collect();
-    if errors.is_empty() { Ok(()) } else { Err(OpError::InvalidArgument(errors.join("; "))) }
+    let faults: Vec<FieldFault> = unmet.map(|(feature, needs)| feature.fault(format!("needs {needs}"))).collect();
+    if faults.is_empty() { Ok(()) } else { Err(invalid_fields(faults)) }
 }
 
 /// Features that the interfaces which an instance is to have cannot fulfil, each with what it needs.

@@ -11,8 +11,10 @@ use crate::{
     ops::{
         caller::{Caller, Permission},
         context::Operations,
-        error::{OpError, invalid},
+        detailed_error::{DetailedError, invalid_field},
+        error::OpError,
         fields::check_name,
+        reason::Reason,
         tenants::accounts::stored_tenant,
     },
 };
@@ -22,11 +24,15 @@ const MAX_ITEMS: usize = 500;
 
 impl Operations {
     /// Stores an image of a tenant, or of the site.
-    pub async fn put_image(&self, caller: &Caller, request: tenants::Image) -> Result<tenants::Image, OpError> {
+    pub async fn put_image_detailed(
+        &self,
+        caller: &Caller,
+        request: tenants::Image,
+    ) -> Result<tenants::Image, DetailedError> {
         caller.require(Permission::ManageBelongings)?;
         let tenants::Image { name, tenant, url, sha256, sha512 } = request;
         if url.contains("***") {
-            return Err(invalid("url", "has `***` as in a response: give all of it"));
+            return Err(invalid_field("url", "has `***` as in a response: give all of it"));
         }
         let mut image = DiskImage { url, sha256, sha512, ..DiskImage::default() };
         normalize_image(&mut image, "")?;
@@ -35,11 +41,15 @@ impl Operations {
     }
 
     /// Stores a public key of a tenant.
-    pub async fn put_ssh_key(&self, caller: &Caller, request: tenants::SshKey) -> Result<tenants::SshKey, OpError> {
+    pub async fn put_ssh_key_detailed(
+        &self,
+        caller: &Caller,
+        request: tenants::SshKey,
+    ) -> Result<tenants::SshKey, DetailedError> {
         caller.require(Permission::ManageBelongings)?;
-        let public_key = check_key(&request.public_key).map_err(|error| invalid("public_key", error))?;
+        let public_key = check_key(&request.public_key).map_err(|error| invalid_field("public_key", error))?;
         if caller.tenant_for("tenant", &request.tenant)?.is_empty() {
-            return Err(invalid("tenant", "is missing"));
+            return Err(invalid_field("tenant", "is missing"));
         }
         let item =
             self.put_item(caller, &request.tenant, request.name, ItemContent::SshKey(public_key.clone())).await?;
@@ -52,11 +62,11 @@ impl Operations {
         tenant: &str,
         name: String,
         content: ItemContent,
-    ) -> Result<NamedItem, OpError> {
+    ) -> Result<NamedItem, DetailedError> {
         check_name("name", &name)?;
         // A request tells a key from the name of one by that.
         if name.contains(' ') {
-            return Err(invalid("name", "must not have a space"));
+            return Err(invalid_field("name", "must not have a space"));
         }
         let item = NamedItem::new(caller.tenant_for("tenant", tenant)?, name, content);
         let mut tx = self.begin(caller).await?;
@@ -73,7 +83,12 @@ impl Operations {
     }
 
     /// Deletes an image or a key. `kind` is one of [`ItemContent`].
-    pub async fn delete_item(&self, caller: &Caller, kind: &str, request: &tenants::NamedRef) -> Result<(), OpError> {
+    pub async fn delete_item_detailed(
+        &self,
+        caller: &Caller,
+        kind: &str,
+        request: &tenants::NamedRef,
+    ) -> Result<(), DetailedError> {
         caller.require(Permission::ManageBelongings)?;
         let tenant = caller.tenant_for("tenant", &request.tenant)?;
         crate::ops::fields::short_text("tenant", &tenant)?;
@@ -84,11 +99,11 @@ impl Operations {
             tx.items_of(&tenant).await?.into_iter().find(|it| is(it, kind, &request.name)).ok_or_else(missing)?;
         tx.remove_item(&item).await?;
         tx.describe(format!("deleted {}", describe(&item)));
-        tx.commit().await
+        Ok(tx.commit().await?)
     }
 
     /// The images that a tenant can use, or all.
-    pub async fn images(&self, caller: &Caller, tenant: &str) -> Result<Vec<tenants::Image>, OpError> {
+    pub async fn images_detailed(&self, caller: &Caller, tenant: &str) -> Result<Vec<tenants::Image>, DetailedError> {
         let view = |item: &Arc<NamedItem>| match &item.content {
             ItemContent::Image(image) => Some(image_view(caller, item, image)),
             _ => None,
@@ -97,7 +112,11 @@ impl Operations {
     }
 
     /// The keys of a tenant, or all.
-    pub async fn ssh_keys(&self, caller: &Caller, tenant: &str) -> Result<Vec<tenants::SshKey>, OpError> {
+    pub async fn ssh_keys_detailed(
+        &self,
+        caller: &Caller,
+        tenant: &str,
+    ) -> Result<Vec<tenants::SshKey>, DetailedError> {
         let view = |item: &Arc<NamedItem>| match &item.content {
             ItemContent::SshKey(key) => {
                 Some(tenants::SshKey { name: item.name.clone(), tenant: item.tenant.clone(), public_key: key.clone() })
@@ -107,7 +126,7 @@ impl Operations {
         Ok(self.items(caller, tenant).await?.iter().filter_map(view).collect())
     }
 
-    async fn items(&self, caller: &Caller, tenant: &str) -> Result<Vec<Arc<NamedItem>>, OpError> {
+    async fn items(&self, caller: &Caller, tenant: &str) -> Result<Vec<Arc<NamedItem>>, DetailedError> {
         caller.require(Permission::ReadBelongings)?;
         let (tenant, site) = (caller.tenant_for("tenant", tenant)?, self.store.cached().await?);
         Ok(if tenant.is_empty() { site.items.all() } else { usable(&site, &tenant) })
@@ -121,7 +140,7 @@ pub(in crate::ops) fn content_of(
     kind: &str,
     field: &str,
     name: &str,
-) -> Result<ItemContent, OpError> {
+) -> Result<ItemContent, DetailedError> {
     let mut all = usable(site, tenant);
     all.retain(|item| item.content.kind() == kind);
     let found = all.iter().find(|item| item.name == name).map(|item| item.content.clone());
@@ -134,14 +153,14 @@ pub(in crate::ops) fn unknown<'a>(
     kind: &str,
     name: &str,
     known: impl Iterator<Item = &'a str>,
-) -> OpError {
+) -> DetailedError {
     let (known, name) = (Vec::from_iter(known), format!("{:.80}", name.escape_default().to_string()));
     let error = match (name.as_str(), known.as_slice()) {
         (_, []) => format!("there is no {kind} yet"),
         ("", _) => format!("is missing: give one of {}", known.join(", ")),
         _ => format!("there is no {kind} `{name}`{}", types::did_you_mean(&name, &known)),
     };
-    invalid(field, error).because("unknown_name")
+    invalid_field(field, error).because(Reason::UnknownName)
 }
 
 /// A tenant's own, and then the site's.

@@ -17,7 +17,8 @@ use crate::{
     },
     ops::{
         context::Operations,
-        error::{OpError, invalid},
+        detailed_error::{DetailedError, field_error, invalid_field},
+        error::OpError,
     },
 };
 
@@ -43,7 +44,7 @@ pub(super) const NO_RELAY: &str = "the host's DPU does not relay boot requests: 
 pub(super) fn normalize_os(
     config: &mut forge::InstanceConfig,
     before: Option<&forge::InstanceConfig>,
-) -> Result<(), OpError> {
+) -> Result<(), DetailedError> {
     let Some(os) = &mut config.os else { return Ok(()) };
     if let Some(Variant::Image(image)) = &mut os.variant {
         normalize_image(image, "config.os.image.")?;
@@ -53,9 +54,9 @@ pub(super) fn normalize_os(
         for (index, item) in keys.items.iter().enumerate() {
             let several = |error| ssh_key::read_keys(item.trim_start_matches('\u{feff}')).map_err(|_| error);
             let read = ssh_key::check_key(item.trim_start_matches('\u{feff}')).map(|key| vec![key]).or_else(several);
-            all.extend(read.map_err(|error| invalid(&format!("config.os.ssh_keys[{index}]"), error))?);
+            all.extend(read.map_err(|error| invalid_field(&format!("config.os.ssh_keys[{index}]"), error))?);
             if all.len() > MAX_KEYS {
-                return Err(invalid("config.os.ssh_keys", format_args!("more than {MAX_KEYS} keys")));
+                return Err(invalid_field("config.os.ssh_keys", format_args!("more than {MAX_KEYS} keys")));
             }
         }
         keys.items = all;
@@ -68,15 +69,15 @@ pub(super) fn normalize_os(
 }
 
 /// `parent` is the beginning of the fields' names in errors.
-pub(super) fn normalize_image(image: &mut forge::DiskImage, parent: &str) -> Result<(), OpError> {
+pub(super) fn normalize_image(image: &mut forge::DiskImage, parent: &str) -> Result<(), DetailedError> {
     let at = |field: &str| format!("{parent}{field}");
-    let url = ImageUrl::parse(&image.url).map_err(|error| invalid(&at("url"), error))?;
+    let url = ImageUrl::parse(&image.url).map_err(|error| invalid_field(&at("url"), error))?;
     url.expose().clone_into(&mut image.url);
     let (field, sum, kind, digits) = match (image.sha256.as_str(), image.sha512.as_str()) {
         (_, "") => (at("sha256"), &mut image.sha256, Sum::Sha256, 64),
         ("", _) => (at("sha512"), &mut image.sha512, Sum::Sha512, 128),
         _ => {
-            return Err(invalid(
+            return Err(invalid_field(
                 parent.strip_suffix('.').unwrap_or("image"),
                 "has both `sha256` and `sha512`: give one",
             ));
@@ -84,16 +85,16 @@ pub(super) fn normalize_image(image: &mut forge::DiskImage, parent: &str) -> Res
     };
     let wrong = |error: SumError| match error {
         SumError::Missing { .. } | SumError::OtherKind { .. } => {
-            invalid(&field, format!("must be {digits} hex digits"))
+            invalid_field(&field, format!("must be {digits} hex digits"))
         }
-        _ => invalid(&field, error),
+        _ => invalid_field(&field, error),
     };
     *sum = kind.find(sum, url.expose()).map_err(wrong)?;
     if !image.ca_pem.is_empty() {
-        image.ca_pem = ca_certificates(&image.ca_pem).map_err(|error| invalid(&at("ca_pem"), error))?;
+        image.ca_pem = ca_certificates(&image.ca_pem).map_err(|error| invalid_field(&at("ca_pem"), error))?;
     }
     if !image.disk.is_empty() {
-        let choice = image.disk.parse::<DiskChoice>().map_err(|error| invalid(&at("disk"), error))?;
+        let choice = image.disk.parse::<DiskChoice>().map_err(|error| invalid_field(&at("disk"), error))?;
         image.disk = choice.to_string();
     }
     Ok(())
@@ -130,7 +131,7 @@ impl Operations {
         &self,
         config: &forge::InstanceConfig,
         before: Option<&forge::InstanceConfig>,
-    ) -> Result<(), OpError> {
+    ) -> Result<(), DetailedError> {
         let has_dpus = config.network.as_ref().is_none_or(|network| !network.auto);
         // Without a DPU there is no metadata service, and only an image gets a config drive.
         let has_image = matches!(config.os.as_ref().and_then(|os| os.variant.as_ref()), Some(Variant::Image(_)));
@@ -151,11 +152,11 @@ impl Operations {
     }
 
     /// Refuses a host on which the boot service could not install the instance.
-    pub(super) fn check_installable(&self, record: &HostRecord, instance: &Instance) -> Result<(), OpError> {
+    pub(super) fn check_installable(&self, record: &HostRecord, instance: &Instance) -> Result<(), DetailedError> {
         let field = if instance.image().is_some() { "config.os.image" } else { "config.os.ipxe" };
         let is_direct = facts::boots_without_dpus(record, self.queries.switches());
         let why = if !is_direct && !instance.target_interfaces().iter().any(facts::is_boot_interface) {
-            return Err(invalid(field, "needs IPv4 on the physical function of the primary DPU"));
+            return Err(invalid_field(field, "needs IPv4 on the physical function of the primary DPU"));
         } else if !self.queries.declares_boots(record) {
             "the site's rules do not say what hosts boot: its operators have to run `sitectl rules upgrade`"
         } else if is_direct && record.host.mac.is_empty() {
@@ -165,7 +166,7 @@ impl Operations {
         } else {
             return Ok(());
         };
-        Err(OpError::FailedPrecondition(format!("{field}: {why}")))
+        Err(field_error(OpError::FailedPrecondition, field, why))
     }
 
     /// The installation that a new instance begins with, if any.
@@ -174,7 +175,7 @@ impl Operations {
         tx: &mut Tx,
         record: &HostRecord,
         instance: &Instance,
-    ) -> Result<Option<Installation>, OpError> {
+    ) -> Result<Option<Installation>, DetailedError> {
         if self.installs(instance) {
             self.check_installable(record, instance)?;
             check_disk(tx, record, instance).await?;
@@ -189,21 +190,21 @@ impl Operations {
         record: &HostRecord,
         instance: &Instance,
         before: Option<&Instance>,
-    ) -> Result<(), OpError> {
+    ) -> Result<(), DetailedError> {
         let keys = |instance: &Instance| instance.config.os.as_ref().and_then(|os| os.ssh_keys.clone());
         let are_new = keys(instance).is_some() && keys(instance) != before.and_then(keys);
         let are_served =
             facts::agent_relays_boots(record) || facts::boots_without_dpus(record, self.queries.switches());
         if are_new && !self.settings.delegated.contains(&OthersFulfil::SshKeys) && !are_served {
-            return Err(OpError::FailedPrecondition(format!("config.os.ssh_keys: {NO_RELAY}")));
+            return Err(field_error(OpError::FailedPrecondition, "config.os.ssh_keys", NO_RELAY));
         }
         Ok(())
     }
 }
 
 /// Refuses a host whose inventory has no disk of the kind that is named for the system.
-async fn check_disk(tx: &mut Tx, record: &HostRecord, instance: &Instance) -> Result<(), OpError> {
-    let refusal = |why: String| OpError::FailedPrecondition(format!("config.os.image.disk: {why}"));
+async fn check_disk(tx: &mut Tx, record: &HostRecord, instance: &Instance) -> Result<(), DetailedError> {
+    let refusal = |why: String| field_error(OpError::FailedPrecondition, "config.os.image.disk", why);
     let Some(image) = instance.image() else { return Ok(()) };
     let Some(choice) = disk_choice(record, image).map_err(refusal)? else { return Ok(()) };
     let inventory = tx.hardware(&record.host.id).await?.and_then(|stored| stored.inventory);
@@ -224,7 +225,7 @@ async fn check_disk(tx: &mut Tx, record: &HostRecord, instance: &Instance) -> Re
 
 /// After an update of an instance: an unfinished installation starts over with the new image or script. A finished one
 /// stays, because only a request to reinstall may overwrite the disk.
-pub(super) async fn follow_update(tx: &mut Tx, before: &Instance, now: Timestamp) -> Result<(), OpError> {
+pub(super) async fn follow_update(tx: &mut Tx, before: &Instance, now: Timestamp) -> Result<(), DetailedError> {
     let record = tx.host_record(&before.host).await?;
     let (Some(instance), Some(installation)) = (&record.instance, record.installation()) else { return Ok(()) };
     let variant = |instance: &Instance| instance.config.os.as_ref().and_then(|os| os.variant.clone());

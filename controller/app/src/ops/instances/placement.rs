@@ -16,6 +16,7 @@ use crate::{
         context::Operations,
         error::OpError,
         infiniband::has_ports_for,
+        reason::Reason,
         vacancies::host_type,
     },
     rule_packs::Availability,
@@ -98,7 +99,7 @@ impl Operations {
                         Err(OpError::HostTaken { .. }) => continue,
                         Err(refusal @ (OpError::Unallocatable { .. } | OpError::FailedPrecondition(_))) => refusal,
                         // The tenant may have room for a host of another type.
-                        Err(refusal @ OpError::Because { reason: "quota_exceeded", .. }) => {
+                        Err(refusal) if refusal.is_because(Reason::QuotaExceeded) => {
                             full.insert(host_type(&stored).to_owned(), refusal);
                             continue;
                         }

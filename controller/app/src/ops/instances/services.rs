@@ -7,7 +7,10 @@ use proto::{MachineId, forge};
 use store::{StoreError, Tx};
 use types::Timestamp;
 
-use crate::ops::error::{OpError, invalid};
+use crate::ops::{
+    detailed_error::{DetailedError, field_error, invalid_field},
+    error::OpError,
+};
 
 const FIELD: &str = "config.dpu_extension_services.service_configs";
 
@@ -20,27 +23,27 @@ pub(super) async fn wanted_services(
     config: &forge::InstanceConfig,
     tenant: &str,
     record: &HostRecord,
-) -> Result<Vec<ExtensionService>, OpError> {
+) -> Result<Vec<ExtensionService>, DetailedError> {
     let named = config.dpu_extension_services.as_ref().map_or(&[][..], |all| &all.service_configs);
     if named.len() > MAX_SERVICES {
-        return Err(invalid(FIELD, format_args!("more than {MAX_SERVICES} services")));
+        return Err(invalid_field(FIELD, format_args!("more than {MAX_SERVICES} services")));
     }
     let mut wanted: Vec<ExtensionService> = Vec::new();
     for (index, one) in named.iter().enumerate() {
         let field = format!("{FIELD}[{index}].service_id");
-        let id: ExtensionServiceId = one.service_id.parse().map_err(|error| invalid(&field, error))?;
+        let id: ExtensionServiceId = one.service_id.parse().map_err(|error| invalid_field(&field, error))?;
         if wanted.iter().any(|other| other.id == id) {
-            return Err(invalid(&field, "is named twice"));
+            return Err(invalid_field(&field, "is named twice"));
         }
         let versions = tx.extension_service(&id.to_string()).await?;
         let Some(newest) = versions.last().filter(|newest| newest.tenant == tenant).map(|newest| newest.version) else {
-            return Err(invalid(&field, "the tenant has no such service"));
+            return Err(invalid_field(&field, "the tenant has no such service"));
         };
         let unknown =
-            || invalid(&format!("{FIELD}[{index}].version"), format_args!("is unknown: the newest is {newest}"));
+            || invalid_field(&format!("{FIELD}[{index}].version"), format_args!("is unknown: the newest is {newest}"));
         wanted.push(versions.into_iter().find(|known| known.version.to_string() == one.version).ok_or_else(unknown)?);
     }
-    check_host(record, &wanted).map_err(|error| OpError::FailedPrecondition(format!("{FIELD}: {error}")))?;
+    check_host(record, &wanted).map_err(|error| field_error(OpError::FailedPrecondition, FIELD, error))?;
     Ok(wanted)
 }
 

@@ -2,14 +2,18 @@
 
 use fleet::{
     HostRecord, Instance, InstanceInterface, PortFunction, Used, Vpc, VpcId,
-    network::{DesiredInterface, Excess, NetworkSizes, SiteNetwork, address_in, desired_interfaces, missing_functions},
+    network::{
+        DesiredInterface, Excess, InterfaceFault, NetworkSizes, SiteNetwork, address_in, desired_interfaces,
+        missing_functions,
+    },
 };
 use proto::forge;
 use store::Tx;
 
 use crate::ops::{
     context::Operations,
-    error::{OpError, invalid, invalid_fields},
+    detailed_error::{DetailedError, FieldFault, field_error, invalid_field, invalid_fields},
+    error::OpError,
 };
 
 impl Operations {
@@ -21,9 +25,9 @@ impl Operations {
         tenant: &str,
         host: &HostRecord,
         in_use: &[InstanceInterface],
-    ) -> Result<Vec<DesiredInterface>, OpError> {
+    ) -> Result<Vec<DesiredInterface>, DetailedError> {
         let site = self.active_network()?;
-        let wanted = desired_interfaces(&site, network, vpcs, tenant, host).map_err(|all| invalid_fields(&all))?;
+        let wanted = desired_interfaces(&site, network, vpcs, tenant, host).map_err(invalid_interfaces)?;
         // A host boots by the first port of its primary DPU.
         let boots_by = wanted.iter().find(|one| one.dpu_position == 0 && one.function == PortFunction::Physical);
         let vpc = boots_by
@@ -37,15 +41,15 @@ impl Operations {
                  released: add that to `accepted_leaks_from_underlay`",
                 vpc.name
             );
-            return Err(invalid("config.network.interfaces", why));
+            return Err(invalid_field("config.network.interfaces", why));
         }
         let missing = missing_functions(&wanted, in_use, self.settings.virtual_functions.count());
-        if missing.is_empty() { Ok(wanted) } else { Err(invalid_fields(&missing)) }
+        if missing.is_empty() { Ok(wanted) } else { Err(invalid_interfaces(missing)) }
     }
 
     /// Refuses a change of VPCs or groups, made in `tx`, that takes a DPU of one of these instances past a limit, or
     /// further past it. `field` names the change in the error.
-    pub(super) async fn check_change(&self, tx: &mut Tx, field: &str, users: &[Instance]) -> Result<(), OpError> {
+    pub(super) async fn check_change(&self, tx: &mut Tx, field: &str, users: &[Instance]) -> Result<(), DetailedError> {
         let Some(site) = &self.rollouts.network() else { return Ok(()) };
         for (instance, excess) in excesses(tx, site, users).await? {
             let before = self.store.cached_now().and_then(|cache| {
@@ -55,16 +59,18 @@ impl Operations {
             });
             if before.is_none_or(|before| before.rules < excess.rules) {
                 let id = instance.id;
-                return Err(OpError::FailedPrecondition(format!(
-                    "{field}: a DPU of instance {id} would have {excess}"
-                )));
+                return Err(field_error(
+                    OpError::FailedPrecondition,
+                    field,
+                    format!("a DPU of instance {id} would have {excess}"),
+                ));
             }
         }
         Ok(())
     }
 
     /// [`Self::check_change`] for the instances in VPCs.
-    pub(super) async fn check_change_of(&self, tx: &mut Tx, field: &str, vpcs: &[VpcId]) -> Result<(), OpError> {
+    pub(super) async fn check_change_of(&self, tx: &mut Tx, field: &str, vpcs: &[VpcId]) -> Result<(), DetailedError> {
         let mut users = Vec::new();
         for vpc in vpcs {
             users.extend(tx.instances_using(Used::Vpc(*vpc)).await?);
@@ -80,7 +86,7 @@ pub(in crate::ops) async fn check_size(
     site: &SiteNetwork,
     instance: &Instance,
     before: Option<&Instance>,
-) -> Result<(), OpError> {
+) -> Result<(), DetailedError> {
     let Some((_, excess)) = excesses(tx, site, std::slice::from_ref(instance)).await?.pop() else { return Ok(()) };
     let former = excesses(tx, site, before.map(std::slice::from_ref).unwrap_or_default()).await?.pop();
     if former.is_some_and(|(_, former)| former.rules >= excess.rules) {
@@ -88,7 +94,7 @@ pub(in crate::ops) async fn check_size(
     }
     let keeps_network = before.is_some_and(|before| before.config.network == instance.config.network);
     let field = if keeps_network { "config.network_security_group_id" } else { "config.network.interfaces" };
-    Err(invalid(field, format_args!("a DPU would have {excess}")))
+    Err(invalid_field(field, format_args!("a DPU would have {excess}")))
 }
 
 async fn excesses<'a>(
@@ -100,4 +106,8 @@ async fn excesses<'a>(
     let (vpcs, groups) = (Vec::from_iter(&vpcs), Vec::from_iter(&groups));
     let mut sizes = NetworkSizes::new(site, &vpcs, &groups);
     Ok(instances.iter().filter_map(|instance| Some((instance, sizes.excess(instance)?))).collect())
+}
+
+fn invalid_interfaces(faults: Vec<InterfaceFault>) -> DetailedError {
+    invalid_fields(faults.into_iter().map(|fault| FieldFault { field: fault.field, why: fault.fault }).collect())
 }

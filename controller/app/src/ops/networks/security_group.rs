@@ -11,7 +11,8 @@ use crate::{
     ops::{
         caller::{Caller, Permission},
         context::Operations,
-        error::{OpError, invalid},
+        detailed_error::{DetailedError, invalid_field},
+        error::OpError,
         fields::{check_name, check_version_of_change},
         paging::Page,
         scope::candidate_names,
@@ -51,11 +52,11 @@ impl Operations {
     }
 
     /// Creates or replaces a group. The instances that have it get new versions.
-    pub async fn put_security_group(
+    pub async fn put_security_group_detailed(
         &self,
         caller: &Caller,
         request: site::SecurityGroup,
-    ) -> Result<SecurityGroup, OpError> {
+    ) -> Result<SecurityGroup, DetailedError> {
         caller.require(Permission::ManageBelongings)?;
         let now = Timestamp::now();
         let (sent_version, field) = (request.version.clone(), "tenant_organization_id");
@@ -75,7 +76,7 @@ impl Operations {
                 group.name = caller.name_to_store(&group.name)?;
             }
         }
-        let group = put_security_group(&mut tx, group, now).await?;
+        let group = put_security_group(&mut tx, group, now).await.map_err(OpError::from)?;
         let users = tx.instances_using(Used::Group(&group.name)).await?;
         self.check_change(&mut tx, "rules", &users).await?;
         let vpcs: Vec<_> = tx.vpcs_with_group(&group.name).await?.iter().map(|vpc| vpc.id).collect();
@@ -137,10 +138,10 @@ fn missing(name: &str) -> OpError {
     StoreError::missing("security group", name.escape_default()).into()
 }
 
-fn parse_group(group: site::SecurityGroup, now: Timestamp) -> Result<SecurityGroup, OpError> {
+fn parse_group(group: site::SecurityGroup, now: Timestamp) -> Result<SecurityGroup, DetailedError> {
     check_name("name", &group.name)?;
     check_name("tenant_organization_id", &group.tenant_organization_id)?;
-    let rules = parse_rules("rules", group.rules).map_err(|error| invalid(&error.field, error.fault))?;
+    let rules = parse_rules("rules", group.rules).map_err(|error| invalid_field(&error.field, error.fault))?;
     Ok(SecurityGroup {
         name: group.name,
         tenant: group.tenant_organization_id,

@@ -33,19 +33,23 @@ use super::{
 use crate::ops::{
     caller::{Caller, Permission},
     context::Operations,
-    error::OpError,
-    fields::{check_version, optional_version},
+    detailed_error::DetailedError,
+    fields::{check_version, parse_version},
 };
 
 impl Operations {
     /// Changes the security group, the partition or the labels of a server. What the request leaves out stays.
-    pub async fn update_server(&self, caller: &Caller, request: &UpdateServerRequest) -> Result<Server, OpError> {
+    pub async fn update_server_detailed(
+        &self,
+        caller: &Caller,
+        request: &UpdateServerRequest,
+    ) -> Result<Server, DetailedError> {
         caller.require(Permission::ManageInstances)?;
         check_unreserved("labels", request.labels.keys())?;
         check_unreserved("remove_labels", request.remove_labels.iter())?;
         let cache = self.store.cached().await?;
         let instance = find_server(&cache, caller, &request.tenant, &request.server)?;
-        let sent_version = optional_version("version", Some(&request.version))?;
+        let sent_version = parse_version("version", Some(&request.version))?;
 
         let mut config = instance.config;
         if let Some(name) = &request.security_group {
@@ -64,23 +68,23 @@ impl Operations {
             config: Some(config),
             metadata: Some(metadata),
         };
-        let outcome = Box::pin(self.update_instance(caller, update)).await;
+        let outcome = Box::pin(self.update_instance_detailed(caller, update)).await;
         // The cache is live, so this reads the instance as it is after the update.
         let current = find_server(&cache, caller, "", &instance.id.to_string())?;
         if let Err(refusal) = outcome {
             check_version(&read_version, current.config_version)?;
             return Err(with_server_field(refusal));
         }
-        self.server(caller, &ServerRef { server: instance.id.to_string(), tenant: instance.tenant }).await
+        self.server_detailed(caller, &ServerRef { server: instance.id.to_string(), tenant: instance.tenant }).await
     }
 
     /// Requests the release of a server, which the rules carry out.
-    pub async fn delete_server(&self, caller: &Caller, request: &ServerRef) -> Result<(), OpError> {
+    pub async fn delete_server_detailed(&self, caller: &Caller, request: &ServerRef) -> Result<(), DetailedError> {
         caller.require(Permission::ManageInstances)?;
         let cache = self.store.cached().await?;
         let id = find_server(&cache, caller, &request.tenant, &request.server)?.id;
         let release = forge::InstanceReleaseRequest { id: Some(id.into()), ..Default::default() };
-        self.release_instance(caller, release).await
+        Ok(self.release_instance(caller, release).await?)
     }
 }
 

@@ -38,9 +38,11 @@ use crate::{
     ops::{
         caller::{Caller, Permission},
         context::Operations,
+        detailed_error::{DetailedError, field_error},
         error::OpError,
         fields::{instance_id, required_text, short_text},
         instances::allocate::InstanceNames,
+        reason::Reason,
         tenants::{
             accounts::{check_known, check_quota},
             capacity::{count_of, hosts_of},
@@ -53,11 +55,11 @@ const MAX_TRIES: usize = 20;
 
 impl Operations {
     /// Chooses hosts and allocates them in one transaction. The same request again returns the same servers.
-    pub async fn create_servers(
+    pub async fn create_servers_detailed(
         &self,
         caller: &Caller,
         request: &CreateServersRequest,
-    ) -> Result<Vec<Server>, OpError> {
+    ) -> Result<Vec<Server>, DetailedError> {
         caller.require(Permission::ManageInstances)?;
         let tenant = caller.tenant_for("tenant", &request.tenant)?;
         required_text("tenant", &tenant)?;
@@ -86,7 +88,7 @@ impl Operations {
         tenant: &str,
         names: &[String],
         request: &CreateServersRequest,
-    ) -> Result<Vec<InstanceId>, OpError> {
+    ) -> Result<Vec<InstanceId>, DetailedError> {
         // A paused site or a missing audit reason would fail on every host, so no host is tried.
         self.store.check_pause()?;
         if let Some(author) = caller.author() {
@@ -116,10 +118,10 @@ impl Operations {
             };
             let requests = hosts.iter().zip(names).map(|(host, name)| allocation_for(&template, host, name)).collect();
             let refusal = match self.allocate_together(caller, requests, InstanceNames::Unique).await {
-                Ok(instances) => return instance_ids(&instances),
+                Ok(instances) => return Ok(instance_ids(&instances)?),
                 Err(refusal) => refusal,
             };
-            let OpError::InBatch { index, error } = &refusal else { return Err(with_server_field(refusal)) };
+            let OpError::InBatch { index, error } = refusal.error() else { return Err(with_server_field(refusal)) };
             demand.excluded_hosts.extend(hosts.get(*index).cloned());
             match **error {
                 // These errors name the host, of which a tenant is told nothing.
@@ -140,7 +142,7 @@ fn find_already_created(
     tenant: &str,
     names: &[String],
     request: &CreateServersRequest,
-) -> Result<Option<Vec<InstanceId>>, OpError> {
+) -> Result<Option<Vec<InstanceId>>, DetailedError> {
     let hosts = hosts_of(cache, tenant);
     let instances = hosts.iter().filter_map(|record| record.instance.as_ref());
     let holders: Vec<&Instance> = instances.filter(|instance| holds_a_name(instance, &request.name, names)).collect();
@@ -164,7 +166,7 @@ fn find_already_created(
     } else {
         format!("`{}` is taken by a different request", request.name)
     };
-    Err(OpError::AlreadyExists(format!("name: {why}")).because("name_taken"))
+    Err(field_error(OpError::AlreadyExists, "name", why).because(Reason::NameTaken))
 }
 
 /// Returns true if an instance, or the request that created it, has a name that a new request wants. An instance that

@@ -3,7 +3,10 @@
 //! A client that has sent `image` cannot act on a refusal of `instance_requests[0]: config.os.image.url`. So the position
 //! in the batch is dropped, and then the field is renamed. The kind of the error and its explanation stay.
 
-use crate::ops::error::OpError;
+use crate::ops::{
+    detailed_error::{DetailedError, field_error},
+    error::OpError,
+};
 
 /// Each entry has the beginning of an instance's field, and the server's field for it. The first match counts.
 const SERVER_FIELDS: [(&str, &str); 8] = [
@@ -19,21 +22,44 @@ const SERVER_FIELDS: [(&str, &str); 8] = [
 ];
 
 /// Returns the refusal of an instance with the server's field in place of the instance's.
-pub(super) fn with_server_field(error: OpError) -> OpError {
-    match error {
-        OpError::InBatch { error, .. } => with_server_field(*error),
-        OpError::InvalidArgument(message) => OpError::InvalidArgument(rename_field(message)),
-        OpError::FailedPrecondition(message) => OpError::FailedPrecondition(rename_field(message)),
-        error => error,
+pub(super) fn with_server_field(refusal: DetailedError) -> DetailedError {
+    let refusal = refusal.without_batch();
+    let Some(fault) = refusal.fault() else { return refusal };
+    let Some((_, server_field)) = SERVER_FIELDS.iter().find(|(start, _)| fault.field.starts_with(start)) else {
+        return refusal;
+    };
+    match refusal.error() {
+        OpError::InvalidArgument(_) => field_error(OpError::InvalidArgument, server_field, &fault.why),
+        OpError::FailedPrecondition(_) => field_error(OpError::FailedPrecondition, server_field, &fault.why),
+        _ => refusal,
     }
 }
 
-fn rename_field(message: String) -> String {
-    let Some((field, why)) = message.split_once(": ") else { return message };
-    for (instance_field, server_field) in SERVER_FIELDS {
-        if field.starts_with(instance_field) {
-            return format!("{server_field}: {why}");
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_field_is_renamed_in_the_data_and_in_the_message() {
+        for (instance_field, server_field) in [
+            ("config.os.image.disk", "image"),
+            ("config.network_security_group_id", "security_group"),
+            ("config.network.interfaces[0]", "vpc"),
+            ("name", "name"),
+        ] {
+            let refusal = field_error(OpError::FailedPrecondition, instance_field, "is wrong: mend it").in_batch(3);
+            let renamed = with_server_field(refusal);
+            assert_eq!(renamed.field(), Some(server_field));
+            assert_eq!(renamed.to_string(), format!("{server_field}: is wrong: mend it"));
+            assert!(matches!(renamed.error(), OpError::FailedPrecondition(_)));
         }
     }
-    message
+
+    #[test]
+    fn a_message_that_only_looks_like_a_field_is_not_rewritten() {
+        let message = "configuring the host failed: try again";
+        let refusal = with_server_field(OpError::FailedPrecondition(message.to_owned()).into());
+        assert_eq!(refusal.to_string(), message);
+        assert_eq!(refusal.field(), None);
+    }
 }

@@ -23,7 +23,8 @@ use fleet::{AmbiguousName, Instance, InstanceId, SiteCache};
 use super::labels::{REQUEST_NAME, label};
 use crate::ops::{
     caller::Caller,
-    error::{OpError, invalid},
+    detailed_error::{DetailedError, invalid_field},
+    error::OpError,
     tenants::capacity::rented_hosts,
 };
 
@@ -33,7 +34,7 @@ pub(super) fn find_server(
     caller: &Caller,
     tenant: &str,
     id_or_name: &str,
-) -> Result<Instance, OpError> {
+) -> Result<Instance, DetailedError> {
     let tenant = if tenant.is_empty() { None } else { Some(tenant) };
     let hosts = rented_hosts(cache, caller, tenant);
     let visible: Vec<&Instance> = hosts.iter().filter_map(|record| record.instance.as_ref()).collect();
@@ -53,7 +54,7 @@ pub(super) fn find_server(
     }
 
     let describe = |instance: &&Instance| (instance.id.to_string(), format!("of {}", instance.tenant));
-    match AmbiguousName::check(id_or_name, "server", matches, describe)? {
+    match AmbiguousName::check(id_or_name, "server", matches, describe).map_err(OpError::from)? {
         Some(instance) => Ok(instance.clone()),
         None => Err(no_such_server(id_or_name)),
     }
@@ -61,7 +62,7 @@ pub(super) fn find_server(
 
 /// Refuses `web` if a tenant has `web-1` and `web-2` from a request of that name, and no server `web`. A list shows those
 /// servers for `web`, so here the name must not silently stand for another tenant's server.
-fn check_not_name_of_several(name: &str, visible: &[&Instance], matches: &[&Instance]) -> Result<(), OpError> {
+fn check_not_name_of_several(name: &str, visible: &[&Instance], matches: &[&Instance]) -> Result<(), DetailedError> {
     for instance in visible {
         if label(instance, REQUEST_NAME) != Some(name) {
             continue;
@@ -69,13 +70,13 @@ fn check_not_name_of_several(name: &str, visible: &[&Instance], matches: &[&Inst
         let tenant = &instance.tenant;
         if matches.iter().all(|matching| matching.tenant != *tenant) {
             let why = format!("{tenant} has several servers `{name}`: name one, such as `{}`", instance.metadata.name);
-            return Err(invalid("server", why));
+            return Err(invalid_field("server", why));
         }
     }
     Ok(())
 }
 
 /// Returns the refusal for a server that does not exist, or that the caller does not see.
-pub(super) fn no_such_server(id_or_name: &str) -> OpError {
-    OpError::NotFound(format!("there is no server `{}`", id_or_name.escape_default()))
+pub(super) fn no_such_server(id_or_name: &str) -> DetailedError {
+    OpError::NotFound(format!("there is no server `{}`", id_or_name.escape_default())).into()
 }

@@ -9,7 +9,7 @@
 use fleet::Instance;
 use proto::forge;
 
-use crate::ops::error::{OpError, invalid};
+use crate::ops::detailed_error::{DetailedError, invalid_field};
 
 /// The key of every reserved label begins with this.
 const RESERVED_PREFIX: &str = "rackgate/";
@@ -35,9 +35,12 @@ pub(super) fn is_reserved(key: &str) -> bool {
 }
 
 /// Refuses a request whose `field` has a reserved key.
-pub(super) fn check_unreserved<'a>(field: &str, mut keys: impl Iterator<Item = &'a String>) -> Result<(), OpError> {
+pub(super) fn check_unreserved<'a>(
+    field: &str,
+    mut keys: impl Iterator<Item = &'a String>,
+) -> Result<(), DetailedError> {
     if keys.any(|key| is_reserved(key)) {
-        return Err(invalid(field, format_args!("keys that begin with `{RESERVED_PREFIX}` are reserved")));
+        return Err(invalid_field(field, format_args!("keys that begin with `{RESERVED_PREFIX}` are reserved")));
     }
     Ok(())
 }

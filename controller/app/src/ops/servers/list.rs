@@ -30,9 +30,10 @@ use super::{
 use crate::ops::{
     caller::{Caller, Permission},
     context::Operations,
-    error::{OpError, invalid},
+    detailed_error::{DetailedError, field_error, invalid_field},
+    error::OpError,
     instances::named_items::unknown,
-    paging::{Page, PageSize},
+    paging::{Page, PageSize, page_token_error},
     tenants::{accounts::check_known, capacity::rented_hosts},
 };
 
@@ -62,14 +63,18 @@ type SortKey = (String, String, String);
 
 impl Operations {
     /// Returns a page of the servers that match a request. With `wait_for`, it first waits for them to have that state.
-    pub async fn list_servers(&self, caller: &Caller, request: &ListServersRequest) -> Result<Servers, OpError> {
+    pub async fn list_servers_detailed(
+        &self,
+        caller: &Caller,
+        request: &ListServersRequest,
+    ) -> Result<Servers, DetailedError> {
         caller.require(Permission::ReadInstances)?;
         check_state("state", &request.state)?;
         check_state("wait_for", &request.wait_for)?;
         let wait_seconds = match request.wait_seconds {
             0 => MAX_WAIT_SECONDS,
             seconds @ ..=MAX_WAIT_SECONDS => seconds,
-            _ => return Err(invalid("wait_seconds", format_args!("is more than {MAX_WAIT_SECONDS}"))),
+            _ => return Err(invalid_field("wait_seconds", format_args!("is more than {MAX_WAIT_SECONDS}"))),
         };
         check_known(&*self.store.cached().await?, caller, &request.tenant)?;
 
@@ -85,10 +90,10 @@ impl Operations {
         }
     }
 
-    async fn server_page(&self, caller: &Caller, request: &ListServersRequest) -> Result<Servers, OpError> {
+    async fn server_page(&self, caller: &Caller, request: &ListServersRequest) -> Result<Servers, DetailedError> {
         let cache = self.store.cached().await?;
         let page = Page::new("servers", &request.page_token, PAGE.of(request.page_size));
-        let after: Option<SortKey> = page.after()?;
+        let after: Option<SortKey> = page.after().map_err(|_| page_token_error())?;
         let tenant = if request.tenant.is_empty() { None } else { Some(request.tenant.as_str()) };
         let hosts = rented_hosts(&cache, caller, tenant);
 
@@ -119,7 +124,7 @@ impl Operations {
     }
 
     /// Returns one server by id or name.
-    pub async fn server(&self, caller: &Caller, request: &ServerRef) -> Result<Server, OpError> {
+    pub async fn server_detailed(&self, caller: &Caller, request: &ServerRef) -> Result<Server, DetailedError> {
         caller.require(Permission::ReadInstances)?;
         let cache = self.store.cached().await?;
         let instance = find_server(&cache, caller, &request.tenant, &request.server)?;
@@ -128,7 +133,7 @@ impl Operations {
 }
 
 /// Refuses a state that no server can show. The field may be empty.
-fn check_state(field: &str, state: &str) -> Result<(), OpError> {
+fn check_state(field: &str, state: &str) -> Result<(), DetailedError> {
     if !state.is_empty() && !STATES.contains(&state) {
         return Err(unknown(field, "state", state, STATES.into_iter()));
     }
@@ -136,7 +141,7 @@ fn check_state(field: &str, state: &str) -> Result<(), OpError> {
 }
 
 /// Returns true if there is no reason to wait any longer for these servers.
-fn is_wait_over(wait_for: &str, servers: &[Server]) -> Result<bool, OpError> {
+fn is_wait_over(wait_for: &str, servers: &[Server]) -> Result<bool, DetailedError> {
     if wait_for.is_empty() {
         return Ok(true);
     }
@@ -146,7 +151,7 @@ fn is_wait_over(wait_for: &str, servers: &[Server]) -> Result<bool, OpError> {
         return Ok(is_reached);
     }
     if servers.is_empty() {
-        return Err(OpError::NotFound("wait_for: no server matches the request".to_owned()));
+        return Err(field_error(OpError::NotFound, "wait_for", "no server matches the request"));
     }
     Ok(is_reached || servers.iter().any(|server| server.state == "failed"))
 }

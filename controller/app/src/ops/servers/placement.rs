@@ -27,8 +27,10 @@ use proto::{MachineId, forge};
 
 use crate::ops::{
     context::Operations,
-    error::{OpError, invalid},
+    detailed_error::{DetailedError, field_error, invalid_field},
+    error::OpError,
     infiniband::has_ports_for,
+    reason::Reason,
     tenants::capacity::is_vacant,
     vacancies::host_type,
 };
@@ -48,7 +50,7 @@ pub(super) struct Demand<'a> {
 
 impl Operations {
     /// Returns free hosts for a demand, from the smallest group that has enough.
-    pub(super) async fn place(&self, cache: &SiteCache, demand: &Demand<'_>) -> Result<Vec<MachineId>, OpError> {
+    pub(super) async fn place(&self, cache: &SiteCache, demand: &Demand<'_>) -> Result<Vec<MachineId>, DetailedError> {
         let mut groups = vacant_groups(cache, demand).await?;
         groups.retain(|group| group.len() >= demand.count);
         groups.sort_by_key(Vec::len);
@@ -71,7 +73,7 @@ impl Operations {
 
 /// Returns the candidates for a demand in their groups. A `same` that no host of the site has, vacant or not, is refused
 /// as an unknown name, because waiting for capacity would not help.
-async fn vacant_groups(cache: &SiteCache, demand: &Demand<'_>) -> Result<Vec<Vec<Arc<HostRecord>>>, OpError> {
+async fn vacant_groups(cache: &SiteCache, demand: &Demand<'_>) -> Result<Vec<Vec<Arc<HostRecord>>>, DetailedError> {
     let mut groups = BTreeMap::<String, Vec<Arc<HostRecord>>>::new();
     let mut is_key_known = demand.same.is_empty();
     // Every name sorts after the empty one, so this visits all hosts by name.
@@ -85,7 +87,7 @@ async fn vacant_groups(cache: &SiteCache, demand: &Demand<'_>) -> Result<Vec<Vec
     }
     if !is_key_known {
         let why = format!("no host has a `{}`", demand.same.escape_default());
-        return Err(invalid("same", why).because("unknown_name"));
+        return Err(invalid_field("same", why).because(Reason::UnknownName));
     }
     Ok(groups.into_values().collect())
 }
@@ -105,7 +107,7 @@ impl Demand<'_> {
     }
 
     /// Returns the refusal for too few free hosts.
-    pub(super) fn no_capacity(&self) -> OpError {
+    pub(super) fn no_capacity(&self) -> DetailedError {
         let mut why = match self.count {
             1 => format!("there is no free host of type `{}`", self.instance_type),
             count => format!("there are not {count} free hosts of type `{}`", self.instance_type),
@@ -113,6 +115,6 @@ impl Demand<'_> {
         if !self.same.is_empty() {
             why = format!("{why} with one `{}`", self.same.escape_default());
         }
-        OpError::FailedPrecondition(format!("count: {why}")).because("no_capacity")
+        field_error(OpError::FailedPrecondition, "count", why).because(Reason::NoCapacity)
     }
 }

@@ -25,15 +25,22 @@ use crate::{
     ops::{
         caller::{Caller, Permission},
         context::Operations,
+        detailed_error::DetailedError,
         error::OpError,
         instances::lookup::known_instance,
+        reason::Reason,
     },
     status::power::Power,
 };
 
 impl Operations {
     /// Stores the request to power a server on or off, which the rules carry out. A repeat changes nothing.
-    pub async fn set_server_power(&self, caller: &Caller, request: &ServerRef, is_on: bool) -> Result<Server, OpError> {
+    pub async fn set_server_power_detailed(
+        &self,
+        caller: &Caller,
+        request: &ServerRef,
+        is_on: bool,
+    ) -> Result<Server, DetailedError> {
         caller.require(Permission::ManageInstances)?;
         let cache = self.store.cached().await?;
         let id = find_server(&cache, caller, &request.tenant, &request.server)?.id;
@@ -46,18 +53,18 @@ impl Operations {
         let operation = if is_on { "power_on" } else { "power_off" };
 
         if instance.deletion_requested_at.is_some() {
-            return Err(OpError::FailedPrecondition("the server is being deleted".to_owned()));
+            return Err(OpError::FailedPrecondition("the server is being deleted".to_owned()).into());
         }
         let pending = pending_maintenance(&record, &instance);
         let is_other_pending = pending.is_some_and(|pending| pending.argument("operation") != Some(operation));
         if is_other_pending || !rules.state_reads(state, "requests.maintenance_approved") {
             let why = "the site works on the server's host: try again later";
-            return Err(OpError::FailedPrecondition(why.to_owned()).because("try_again"));
+            return Err(OpError::FailedPrecondition(why.to_owned()).because(Reason::TryAgain).into());
         }
         if !rules.state_reads(state, rules::Bmc::power.name()) {
             let why = "the server cannot be stopped or started until the site's operators have run \
                        `sitectl rules upgrade`";
-            return Err(OpError::FailedPrecondition(why.to_owned()));
+            return Err(OpError::FailedPrecondition(why.to_owned()).into());
         }
 
         let stops_stopped_server = !is_on && Power::of(&record, &rules, now) == Power::Off;
@@ -70,7 +77,7 @@ impl Operations {
             tx.describe(format!("instance {id}: {cause}"));
             tx.commit().await?;
         }
-        self.server(caller, &ServerRef { server: id.to_string(), tenant: instance.tenant }).await
+        self.server_detailed(caller, &ServerRef { server: id.to_string(), tenant: instance.tenant }).await
     }
 }
 

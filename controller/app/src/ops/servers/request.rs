@@ -33,7 +33,7 @@ use sha2::{Digest as _, Sha256};
 use super::labels::{IMAGE_NAME, REQUEST_DIGEST, REQUEST_NAME, check_unreserved, new_label};
 use crate::ops::{
     caller::Caller,
-    error::{OpError, invalid},
+    detailed_error::{DetailedError, invalid_field},
     instances::{
         allocate::MAX_BATCH_SIZE,
         named_items::{content_of, unknown},
@@ -48,19 +48,19 @@ const MAX_NAME_BYTES: usize = 59;
 const DIGEST_BYTES: usize = 16;
 
 /// Returns the names of a request's servers: `web` for a single one, and `web-1`, `web-2` and so on for several.
-pub(super) fn server_names(request: &CreateServersRequest) -> Result<Vec<String>, OpError> {
+pub(super) fn server_names(request: &CreateServersRequest) -> Result<Vec<String>, DetailedError> {
     let name = &request.name;
     let is_valid = (1..=MAX_NAME_BYTES).contains(&name.len())
         && name.bytes().all(|byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'-'))
         && name.trim_matches('-') == name;
     if !is_valid {
         let rule = format!("must have 1 to {MAX_NAME_BYTES} lower-case letters, digits or `-`, with no `-` at an end");
-        return Err(invalid("name", rule));
+        return Err(invalid_field("name", rule));
     }
     match request.count.unwrap_or(1) as usize {
         1 => Ok(vec![name.clone()]),
         count @ 2..=MAX_BATCH_SIZE => Ok((1..=count).map(|number| format!("{name}-{number}")).collect()),
-        _ => Err(invalid("count", format_args!("must be 1 to {MAX_BATCH_SIZE}"))),
+        _ => Err(invalid_field("count", format_args!("must be 1 to {MAX_BATCH_SIZE}"))),
     }
 }
 
@@ -101,7 +101,7 @@ pub(super) fn request_digest(request: &CreateServersRequest) -> String {
 }
 
 /// Returns the type of the hosts. A request may leave it out if the site has only one.
-pub(super) fn resolve_instance_type(cache: &SiteCache, name: &str) -> Result<String, OpError> {
+pub(super) fn resolve_instance_type(cache: &SiteCache, name: &str) -> Result<String, DetailedError> {
     let hosts = cache.all();
     let known: BTreeSet<&str> = hosts.iter().map(|record| host_type(record)).collect();
     let found = if name.is_empty() && known.len() == 1 { known.first() } else { known.get(name) };
@@ -118,7 +118,7 @@ pub(super) fn allocation_template(
     tenant: &str,
     instance_type: &str,
     request: &CreateServersRequest,
-) -> Result<forge::InstanceAllocationRequest, OpError> {
+) -> Result<forge::InstanceAllocationRequest, DetailedError> {
     let labels = instance_labels(request)?;
     let config = forge::InstanceConfig {
         tenant: Some(forge::TenantConfig { tenant_organization_id: tenant.to_owned(), ..Default::default() }),
@@ -138,7 +138,7 @@ pub(super) fn allocation_template(
 }
 
 /// Returns the request's labels, sorted by key, and after them the reserved ones.
-fn instance_labels(request: &CreateServersRequest) -> Result<Vec<forge::Label>, OpError> {
+fn instance_labels(request: &CreateServersRequest) -> Result<Vec<forge::Label>, DetailedError> {
     check_unreserved("labels", request.labels.keys())?;
     let mut labels = Vec::new();
     for (key, value) in BTreeMap::from_iter(&request.labels) {
@@ -159,7 +159,7 @@ fn resolve_network(
     caller: &Caller,
     tenant: &str,
     vpc_name: &str,
-) -> Result<forge::InstanceNetworkConfig, OpError> {
+) -> Result<forge::InstanceNetworkConfig, DetailedError> {
     let networks = cache.networks();
     let own_vpcs: Vec<&Vpc> = networks.vpcs().filter(|vpc| vpc.tenant == tenant).collect();
     let found = if vpc_name.is_empty() && own_vpcs.len() == 1 {
@@ -173,7 +173,7 @@ fn resolve_network(
     };
     // A prefix with a name is a segment, which servers do not use.
     let Some(prefix) = vpc.prefixes.iter().find(|prefix| prefix.name.is_none()) else {
-        return Err(invalid("vpc", "has no prefix"));
+        return Err(invalid_field("vpc", "has no prefix"));
     };
     let details = NetworkDetails::VpcPrefixId(common::VpcPrefixId { value: prefix.id.to_string() });
     let interface = forge::InstanceInterfaceConfig { network_details: Some(details), ..Default::default() };
@@ -186,7 +186,7 @@ pub(super) fn resolve_security_group(
     caller: &Caller,
     tenant: &str,
     name: &str,
-) -> Result<Option<String>, OpError> {
+) -> Result<Option<String>, DetailedError> {
     if name.is_empty() {
         return Ok(None);
     }
@@ -205,7 +205,7 @@ pub(super) fn resolve_partition(
     cache: &SiteCache,
     tenant: &str,
     name: &str,
-) -> Result<Option<forge::InstanceInfinibandConfig>, OpError> {
+) -> Result<Option<forge::InstanceInfinibandConfig>, DetailedError> {
     if name.is_empty() {
         return Ok(None);
     }
@@ -224,7 +224,7 @@ fn resolve_operating_system(
     cache: &SiteCache,
     tenant: &str,
     request: &CreateServersRequest,
-) -> Result<Option<forge::InstanceOperatingSystemConfig>, OpError> {
+) -> Result<Option<forge::InstanceOperatingSystemConfig>, DetailedError> {
     let mut os = forge::InstanceOperatingSystemConfig::default();
     if !request.image.is_empty()
         && let ItemContent::Image(image) = content_of(cache, tenant, ItemContent::IMAGE, "image", &request.image)?

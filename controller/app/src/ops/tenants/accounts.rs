@@ -12,9 +12,11 @@ use super::capacity::{hosts_of, type_of};
 use crate::ops::{
     caller::{Caller, Permission},
     context::Operations,
-    error::{OpError, invalid},
+    detailed_error::{DetailedError, field_error, invalid_field},
+    error::OpError,
     fields::{check_name, check_version_of_change, required_text},
-    paging::Page,
+    paging::{Page, page_token_error},
+    reason::Reason,
 };
 
 /// Limit for the blocks of a tenant, and for the types in its quota.
@@ -22,21 +24,22 @@ const MAX_ENTRIES: usize = 64;
 
 impl Operations {
     /// Creates a tenant.
-    pub async fn create_tenant(
+    pub async fn create_tenant_detailed(
         &self,
         caller: &Caller,
         request: tenants::CreateTenantRequest,
-    ) -> Result<tenants::Tenant, OpError> {
+    ) -> Result<tenants::Tenant, DetailedError> {
         caller.require(Permission::Operate)?;
         check_name("name", &request.name)?;
         if request.name.trim() != request.name || request.name.contains('@') {
-            return Err(invalid("name", "must have no `@`, and no space at an end"));
+            return Err(invalid_field("name", "must have no `@`, and no space at an end"));
         }
         let (site, mut tenant) = (self.store.cached().await?, Tenant::new(request.name, Timestamp::now()));
         let mut tx = self.begin(caller).await?;
         if tx.tenant(&tenant.name).await?.is_some() {
-            let error = OpError::AlreadyExists(format!("name: there is a tenant `{}` already", tenant.name));
-            return Err(error.because("name_taken"));
+            let error =
+                field_error(OpError::AlreadyExists, "name", format!("there is a tenant `{}` already", tenant.name));
+            return Err(error.because(Reason::NameTaken));
         }
         set_quota(&mut tenant, request.quota)?;
         add_blocks(&mut tx, &mut tenant, "blocks", &request.blocks).await?;
@@ -47,11 +50,11 @@ impl Operations {
     }
 
     /// Changes what a request names of a tenant. It keeps the hosts and VPCs that it has.
-    pub async fn update_tenant(
+    pub async fn update_tenant_detailed(
         &self,
         caller: &Caller,
         request: tenants::UpdateTenantRequest,
-    ) -> Result<tenants::Tenant, OpError> {
+    ) -> Result<tenants::Tenant, DetailedError> {
         caller.require(Permission::Operate)?;
         let site = self.store.cached().await?;
         let mut tx = self.begin(caller).await?;
@@ -72,18 +75,20 @@ impl Operations {
     }
 
     /// Deletes a tenant that has nothing but images and keys.
-    pub async fn delete_tenant(&self, caller: &Caller, name: &str) -> Result<(), OpError> {
+    pub async fn delete_tenant_detailed(&self, caller: &Caller, name: &str) -> Result<(), DetailedError> {
         caller.require(Permission::Operate)?;
         self.store.check_pause()?;
         let (tx, site) = self.changes(caller)?.begin_alone().await?;
         let mut tx = tx.with_error::<OpError>();
         stored_tenant(&mut tx, name).await?;
         if let Some(what) = belonging(&site, name) {
-            return Err(OpError::FailedPrecondition(format!("tenant `{name}` still has {what}")).because("in_use"));
+            return Err(OpError::FailedPrecondition(format!("tenant `{name}` still has {what}"))
+                .because(Reason::InUse)
+                .into());
         }
         tx.remove_tenant(name).await?;
         tx.describe(format!("deleted tenant {name}"));
-        tx.commit().await
+        Ok(tx.commit().await?)
     }
 
     /// One tenant.
@@ -95,16 +100,16 @@ impl Operations {
     }
 
     /// A page of the tenants, by name.
-    pub async fn tenants(
+    pub async fn tenants_detailed(
         &self,
         caller: &Caller,
         request: &tenants::ListTenantsRequest,
-    ) -> Result<tenants::Tenants, OpError> {
+    ) -> Result<tenants::Tenants, DetailedError> {
         caller.require(Permission::ReadBelongings)?;
         let site = self.store.cached().await?;
         let all = caller.tenant().map_or_else(|| site.tenants.all(), |own| site.tenants.get(own));
         let page = Page::new("tenants", &request.page_token, request.page_size);
-        let (page, next_page_token) = page.select(all, |tenant| tenant.name.clone())?;
+        let (page, next_page_token) = page.select(all, |tenant| tenant.name.clone()).map_err(|_| page_token_error())?;
         let mut tenants = Vec::new();
         for tenant in page {
             tokio::task::consume_budget().await;
@@ -141,7 +146,7 @@ impl Operations {
         }
         // A certificate must not bring a deleted tenant back without its quota.
         if self.settings.tenants_must_exist || caller.tenant().is_some() {
-            return Err(missing(name).because("unknown_tenant"));
+            return Err(missing(name).because(Reason::UnknownTenant));
         }
         let tenant = Tenant::new(name, Timestamp::now());
         tx.put_tenant(&tenant).await?;
@@ -183,7 +188,7 @@ pub(in crate::ops) fn check_quota(
     let name = &tenant.name;
     let why =
         format!("tenant `{name}` may have {limit} hosts of type `{instance_type}`, has {has}, and asks for {more}");
-    Err(OpError::Exhausted(why).because("quota_exceeded"))
+    Err(OpError::Exhausted(why).because(Reason::QuotaExceeded))
 }
 
 /// Refuses prefixes of a tenant's VPC in another's block and, if the caller is bound to the tenant, outside its own.
@@ -192,60 +197,69 @@ pub(in crate::ops) async fn check_blocks(
     caller: &Caller,
     tenant: &str,
     prefixes: &[IpNet],
-) -> Result<(), OpError> {
+) -> Result<(), DetailedError> {
     if caller.tenant().is_some() {
         let blocks = stored_tenant(tx, tenant).await?.blocks;
         let outside = prefixes.iter().find(|prefix| !blocks.iter().any(|block| block.contains(*prefix)));
-        return outside.map_or(Ok(()), |it| Err(invalid("prefixes", format!("{it} is outside the tenant's blocks"))));
+        return outside
+            .map_or(Ok(()), |it| Err(invalid_field("prefixes", format!("{it} is outside the tenant's blocks"))));
     }
     let mut others = tx.tenants().await?;
     others.retain(|other| other.name != tenant);
     prefixes.iter().try_for_each(|prefix| check_in_no_block("prefixes", prefix, &others))
 }
 
-fn check_in_no_block(field: &str, prefix: &IpNet, tenants: &[Tenant]) -> Result<(), OpError> {
+fn check_in_no_block(field: &str, prefix: &IpNet, tenants: &[Tenant]) -> Result<(), DetailedError> {
     let mut blocks = tenants.iter().flat_map(|tenant| tenant.blocks.iter().map(move |block| (block, &tenant.name)));
     let Some((block, name)) = blocks.find(|(block, _)| overlap(block, prefix)) else { return Ok(()) };
-    Err(OpError::AlreadyExists(format!("{field}: {prefix} overlaps with the block {block} of tenant `{name}`")))
+    Err(field_error(
+        OpError::AlreadyExists,
+        field,
+        format!("{prefix} overlaps with the block {block} of tenant `{name}`"),
+    ))
 }
 
 /// A tenant that has to exist.
-pub(in crate::ops) async fn stored_tenant(tx: &mut Tx, name: &str) -> Result<Tenant, OpError> {
+pub(in crate::ops) async fn stored_tenant(tx: &mut Tx, name: &str) -> Result<Tenant, DetailedError> {
     required_text("tenant", name)?;
-    let Some(tenant) = tx.tenant(name).await? else { return Err(missing(name)) };
+    let Some(tenant) = tx.tenant(name).await? else { return Err(missing(name).into()) };
     Ok(tenant)
 }
 
 /// Refuses a name in a request that is no tenant's. For a caller that is bound to a tenant, others have nothing anyway.
 pub(in crate::ops) fn check_known(site: &SiteCache, caller: &Caller, name: &str) -> Result<(), OpError> {
     let is_unknown = !name.is_empty() && caller.tenant().is_none() && site.tenants.get(name).is_empty();
-    if is_unknown { Err(missing(name).because("unknown_tenant")) } else { Ok(()) }
+    if is_unknown { Err(missing(name).because(Reason::UnknownTenant)) } else { Ok(()) }
 }
 
 fn missing(name: &str) -> OpError {
     OpError::NotFound(format!("there is no tenant `{}`", name.escape_default()))
 }
 
-fn set_quota(tenant: &mut Tenant, quota: HashMap<String, u32>) -> Result<(), OpError> {
+fn set_quota(tenant: &mut Tenant, quota: HashMap<String, u32>) -> Result<(), DetailedError> {
     quota.keys().try_for_each(|instance_type| required_text("quota", instance_type).map(drop))?;
     tenant.quota.extend(quota);
     if tenant.quota.len() > MAX_ENTRIES {
-        return Err(invalid("quota", format_args!("more than {MAX_ENTRIES} types")));
+        return Err(invalid_field("quota", format_args!("more than {MAX_ENTRIES} types")));
     }
     Ok(())
 }
 
-fn parse_block(field: &str, text: &str) -> Result<IpNet, OpError> {
-    let block = types::Prefix::with_host_bits(text).map_err(|error| invalid(field, error.about(text)))?;
-    if block.trunc() == block { Ok(block) } else { Err(invalid(field, format!("{block} has bits beyond its length"))) }
+fn parse_block(field: &str, text: &str) -> Result<IpNet, DetailedError> {
+    let block = types::Prefix::with_host_bits(text).map_err(|error| invalid_field(field, error.about(text)))?;
+    if block.trunc() == block {
+        Ok(block)
+    } else {
+        Err(invalid_field(field, format!("{block} has bits beyond its length")))
+    }
 }
 
-async fn add_blocks(tx: &mut Tx, tenant: &mut Tenant, field: &str, texts: &[String]) -> Result<(), OpError> {
+async fn add_blocks(tx: &mut Tx, tenant: &mut Tenant, field: &str, texts: &[String]) -> Result<(), DetailedError> {
     if texts.is_empty() {
         return Ok(());
     }
     if tenant.blocks.len() + texts.len() > MAX_ENTRIES {
-        return Err(invalid(field, format_args!("more than {MAX_ENTRIES} blocks")));
+        return Err(invalid_field(field, format_args!("more than {MAX_ENTRIES} blocks")));
     }
     let (mut others, mut vpcs) = (tx.tenants().await?, tx.vpcs().await?);
     others.retain(|other| other.name != tenant.name);
@@ -260,8 +274,8 @@ async fn add_blocks(tx: &mut Tx, tenant: &mut Tenant, field: &str, texts: &[Stri
         let is_inside =
             |vpc: &&fleet::Vpc| vpc.prefixes.iter().flat_map(|one| one.nets()).any(|net| overlap(&net, &block));
         if let Some(vpc) = vpcs.iter().find(is_inside) {
-            let why = format!("{field}: {block} overlaps with VPC `{}` of tenant `{}`", vpc.name, vpc.tenant);
-            return Err(OpError::AlreadyExists(why));
+            let why = format!("{block} overlaps with VPC `{}` of tenant `{}`", vpc.name, vpc.tenant);
+            return Err(field_error(OpError::AlreadyExists, field, why));
         }
         tenant.blocks.push(block);
     }
@@ -269,7 +283,11 @@ async fn add_blocks(tx: &mut Tx, tenant: &mut Tenant, field: &str, texts: &[Stri
 }
 
 /// Applies a request to `tenant`, and stores nothing.
-async fn edit_tenant(tx: &mut Tx, tenant: &mut Tenant, request: &tenants::UpdateTenantRequest) -> Result<(), OpError> {
+async fn edit_tenant(
+    tx: &mut Tx,
+    tenant: &mut Tenant,
+    request: &tenants::UpdateTenantRequest,
+) -> Result<(), DetailedError> {
     if request.clear_quota {
         tenant.quota.clear();
     }
@@ -277,7 +295,9 @@ async fn edit_tenant(tx: &mut Tx, tenant: &mut Tenant, request: &tenants::Update
     for text in &request.remove_blocks {
         let block = parse_block("remove_blocks", text)?;
         let place = tenant.blocks.iter().position(|own| *own == block);
-        tenant.blocks.remove(place.ok_or_else(|| invalid("remove_blocks", format!("the tenant has no {block}")))?);
+        tenant
+            .blocks
+            .remove(place.ok_or_else(|| invalid_field("remove_blocks", format!("the tenant has no {block}")))?);
     }
     add_blocks(tx, tenant, "add_blocks", &request.add_blocks).await
 }

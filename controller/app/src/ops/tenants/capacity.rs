@@ -12,7 +12,7 @@ use crate::{
     ops::{
         caller::{Caller, Permission},
         context::Operations,
-        error::OpError,
+        detailed_error::DetailedError,
         vacancies::Vacancies,
     },
     rule_packs::{Availability, Blocker},
@@ -27,7 +27,11 @@ const STRANGER: &str = "@";
 
 impl Operations {
     /// The types of the site's hosts by name, with what is left of a tenant's quota if one is meant.
-    pub async fn instance_types(&self, caller: &Caller, tenant: &str) -> Result<Vec<InstanceType>, OpError> {
+    pub async fn instance_types_detailed(
+        &self,
+        caller: &Caller,
+        tenant: &str,
+    ) -> Result<Vec<InstanceType>, DetailedError> {
         caller.require(Permission::ReadBelongings)?;
         let (name, site) = (caller.tenant_for("tenant", tenant)?, self.store.cached().await?);
         let mut counted = self.vacancies(&site).await;

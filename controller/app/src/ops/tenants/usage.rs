@@ -8,26 +8,30 @@ use super::{accounts::check_known, capacity::rented_hosts};
 use crate::ops::{
     caller::{Caller, Permission},
     context::Operations,
-    error::{OpError, invalid},
+    detailed_error::{DetailedError, invalid_field},
     fields::short_text,
-    paging::{Page, PageSize},
+    paging::{Page, PageSize, page_token_error},
 };
 
 const PAGE: PageSize = PageSize { default: 1_000, max: 1_000 };
 
 impl Operations {
     /// A page of the instances that existed in a period, oldest first.
-    pub async fn usage(&self, caller: &Caller, request: &ListUsageRequest) -> Result<UsageRecords, OpError> {
+    pub async fn usage_detailed(
+        &self,
+        caller: &Caller,
+        request: &ListUsageRequest,
+    ) -> Result<UsageRecords, DetailedError> {
         caller.require(Permission::ReadBelongings)?;
         let tenant = short_text("tenant", &caller.tenant_for("tenant", &request.tenant)?)?;
         let (from, to, now) =
             (time("from", &request.from)?.unwrap_or_default(), time("to", &request.to)?, Timestamp::now());
         if to.is_some_and(|to| to <= from) {
-            return Err(invalid("to", "is not after `from`"));
+            return Err(invalid_field("to", "is not after `from`"));
         }
         let (site, to) = (self.store.cached().await?, to.map_or(now, |to| to.min(now)));
         let page = Page::new("usage", &request.page_token, PAGE.of(request.page_size));
-        let mut after: Option<(Timestamp, InstanceId)> = page.after()?;
+        let mut after: Option<(Timestamp, InstanceId)> = page.after().map_err(|_| page_token_error())?;
         if let Some(own) = caller.tenant() {
             // A deleted tenant can have had its name.
             let since = site.tenants.get(own).pop().map_or(now, |tenant| tenant.created_at);
@@ -59,7 +63,7 @@ impl Operations {
     }
 }
 
-fn time(field: &str, text: &str) -> Result<Option<Timestamp>, OpError> {
+fn time(field: &str, text: &str) -> Result<Option<Timestamp>, DetailedError> {
     let full = match text.trim() {
         "" => return Ok(None),
         date if date.len() == "2026-11-01".len() => format!("{date}T00:00:00Z"),
@@ -67,7 +71,7 @@ fn time(field: &str, text: &str) -> Result<Option<Timestamp>, OpError> {
     };
     let time = full
         .parse::<prost_types::Timestamp>()
-        .map_err(|_| invalid(field, "expected e.g. 2026-11-01 or 2026-11-01T08:00:00Z"))?;
+        .map_err(|_| invalid_field(field, "expected e.g. 2026-11-01 or 2026-11-01T08:00:00Z"))?;
     Ok(Some(time.into()))
 }
 

@@ -1,6 +1,6 @@
 //! The conversions that the handlers share.
 
-use app::ops::OpError;
+use app::ops::{DetailedError, OpError};
 use tonic::{Response, Status};
 
 use crate::api::call::{reasoned_status, site_status};
@@ -11,6 +11,6 @@ pub(super) fn respond<T>(result: Result<T, OpError>) -> SiteResult<T> {
     result.map(Response::new).map_err(site_status)
 }
 
-pub(super) fn reasoned<T>(result: Result<T, OpError>) -> SiteResult<T> {
+pub(super) fn reasoned<T>(result: Result<T, DetailedError>) -> SiteResult<T> {
     result.map(Response::new).map_err(reasoned_status)
 }

@@ -14,7 +14,7 @@ pub(super) async fn create_servers(
     reasoned(
         service
             .ops
-            .create_servers(&caller, &request)
+            .create_servers_detailed(&caller, &request)
             .await
             .map(|servers| tenants::Servers { servers, ..Default::default() }),
     )
@@ -25,7 +25,7 @@ pub(super) async fn list_servers(
     request: Request<tenants::ListServersRequest>,
 ) -> SiteResult<tenants::Servers> {
     let (caller, request) = service.split(request);
-    reasoned(service.ops.list_servers(&caller, &request).await)
+    reasoned(service.ops.list_servers_detailed(&caller, &request).await)
 }
 
 pub(super) async fn get_server(
@@ -33,7 +33,7 @@ pub(super) async fn get_server(
     request: Request<tenants::ServerRef>,
 ) -> SiteResult<tenants::Server> {
     let (caller, request) = service.split(request);
-    reasoned(service.ops.server(&caller, &request).await)
+    reasoned(service.ops.server_detailed(&caller, &request).await)
 }
 
 pub(super) async fn update_server(
@@ -41,7 +41,7 @@ pub(super) async fn update_server(
     request: Request<tenants::UpdateServerRequest>,
 ) -> SiteResult<tenants::Server> {
     let (caller, request) = service.split(request);
-    reasoned(service.ops.update_server(&caller, &request).await)
+    reasoned(service.ops.update_server_detailed(&caller, &request).await)
 }
 
 pub(super) async fn stop_server(
@@ -49,7 +49,7 @@ pub(super) async fn stop_server(
     request: Request<tenants::ServerRef>,
 ) -> SiteResult<tenants::Server> {
     let (caller, request) = service.split(request);
-    reasoned(service.ops.set_server_power(&caller, &request, false).await)
+    reasoned(service.ops.set_server_power_detailed(&caller, &request, false).await)
 }
 
 pub(super) async fn start_server(
@@ -57,10 +57,10 @@ pub(super) async fn start_server(
     request: Request<tenants::ServerRef>,
 ) -> SiteResult<tenants::Server> {
     let (caller, request) = service.split(request);
-    reasoned(service.ops.set_server_power(&caller, &request, true).await)
+    reasoned(service.ops.set_server_power_detailed(&caller, &request, true).await)
 }
 
 pub(super) async fn delete_server(service: &SiteService, request: Request<tenants::ServerRef>) -> SiteResult<()> {
     let (caller, request) = service.split(request);
-    reasoned(service.ops.delete_server(&caller, &request).await)
+    reasoned(service.ops.delete_server_detailed(&caller, &request).await)
 }

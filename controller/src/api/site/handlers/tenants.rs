@@ -15,7 +15,10 @@ pub(super) async fn create_tenant(
     request: Request<tenants::CreateTenantRequest>,
 ) -> SiteResult<tenants::Tenant> {
     let (caller, request) = service.split(request);
-    warned(service.ops.block_warning(&request.blocks), reasoned(service.ops.create_tenant(&caller, request).await))
+    warned(
+        service.ops.block_warning(&request.blocks),
+        reasoned(service.ops.create_tenant_detailed(&caller, request).await),
+    )
 }
 
 pub(super) async fn list_tenants(
@@ -23,7 +26,7 @@ pub(super) async fn list_tenants(
     request: Request<tenants::ListTenantsRequest>,
 ) -> SiteResult<tenants::Tenants> {
     let (caller, request) = service.split(request);
-    reasoned(service.ops.tenants(&caller, &request).await)
+    reasoned(service.ops.tenants_detailed(&caller, &request).await)
 }
 
 pub(super) async fn get_tenant(
@@ -31,7 +34,7 @@ pub(super) async fn get_tenant(
     request: Request<tenants::TenantRef>,
 ) -> SiteResult<tenants::Tenant> {
     let (caller, request) = service.split(request);
-    reasoned(service.ops.tenant(&caller, &request.tenant).await)
+    reasoned(service.ops.tenant(&caller, &request.tenant).await.map_err(Into::into))
 }
 
 pub(super) async fn update_tenant(
@@ -39,12 +42,15 @@ pub(super) async fn update_tenant(
     request: Request<tenants::UpdateTenantRequest>,
 ) -> SiteResult<tenants::Tenant> {
     let (caller, request) = service.split(request);
-    warned(service.ops.block_warning(&request.add_blocks), reasoned(service.ops.update_tenant(&caller, request).await))
+    warned(
+        service.ops.block_warning(&request.add_blocks),
+        reasoned(service.ops.update_tenant_detailed(&caller, request).await),
+    )
 }
 
 pub(super) async fn delete_tenant(service: &SiteService, request: Request<tenants::TenantRef>) -> SiteResult<()> {
     let (caller, request) = service.split(request);
-    reasoned(service.ops.delete_tenant(&caller, &request.tenant).await)
+    reasoned(service.ops.delete_tenant_detailed(&caller, &request.tenant).await)
 }
 
 pub(super) async fn list_usage(
@@ -52,7 +58,7 @@ pub(super) async fn list_usage(
     request: Request<tenants::ListUsageRequest>,
 ) -> SiteResult<tenants::UsageRecords> {
     let (caller, request) = service.split(request);
-    reasoned(service.ops.usage(&caller, &request).await)
+    reasoned(service.ops.usage_detailed(&caller, &request).await)
 }
 
 pub(super) async fn list_instance_types(
@@ -60,12 +66,18 @@ pub(super) async fn list_instance_types(
     request: Request<tenants::TenantRef>,
 ) -> SiteResult<tenants::InstanceTypes> {
     let (caller, request) = service.split(request);
-    reasoned(service.ops.instance_types(&caller, &request.tenant).await.map(|types| tenants::InstanceTypes { types }))
+    reasoned(
+        service
+            .ops
+            .instance_types_detailed(&caller, &request.tenant)
+            .await
+            .map(|types| tenants::InstanceTypes { types }),
+    )
 }
 
 pub(super) async fn put_image(service: &SiteService, request: Request<tenants::Image>) -> SiteResult<tenants::Image> {
     let (caller, request) = service.split(request);
-    reasoned(service.ops.put_image(&caller, request).await)
+    reasoned(service.ops.put_image_detailed(&caller, request).await)
 }
 
 pub(super) async fn list_images(
@@ -73,12 +85,12 @@ pub(super) async fn list_images(
     request: Request<tenants::TenantRef>,
 ) -> SiteResult<tenants::Images> {
     let (caller, request) = service.split(request);
-    reasoned(service.ops.images(&caller, &request.tenant).await.map(|images| tenants::Images { images }))
+    reasoned(service.ops.images_detailed(&caller, &request.tenant).await.map(|images| tenants::Images { images }))
 }
 
 pub(super) async fn delete_image(service: &SiteService, request: Request<tenants::NamedRef>) -> SiteResult<()> {
     let (caller, request) = service.split(request);
-    reasoned(service.ops.delete_item(&caller, ItemContent::IMAGE, &request).await)
+    reasoned(service.ops.delete_item_detailed(&caller, ItemContent::IMAGE, &request).await)
 }
 
 pub(super) async fn put_ssh_key(
@@ -86,7 +98,7 @@ pub(super) async fn put_ssh_key(
     request: Request<tenants::SshKey>,
 ) -> SiteResult<tenants::SshKey> {
     let (caller, request) = service.split(request);
-    reasoned(service.ops.put_ssh_key(&caller, request).await)
+    reasoned(service.ops.put_ssh_key_detailed(&caller, request).await)
 }
 
 pub(super) async fn list_ssh_keys(
@@ -94,10 +106,12 @@ pub(super) async fn list_ssh_keys(
     request: Request<tenants::TenantRef>,
 ) -> SiteResult<tenants::SshKeys> {
     let (caller, request) = service.split(request);
-    reasoned(service.ops.ssh_keys(&caller, &request.tenant).await.map(|ssh_keys| tenants::SshKeys { ssh_keys }))
+    reasoned(
+        service.ops.ssh_keys_detailed(&caller, &request.tenant).await.map(|ssh_keys| tenants::SshKeys { ssh_keys }),
+    )
 }
 
 pub(super) async fn delete_ssh_key(service: &SiteService, request: Request<tenants::NamedRef>) -> SiteResult<()> {
     let (caller, request) = service.split(request);
-    reasoned(service.ops.delete_item(&caller, ItemContent::SSH_KEY, &request).await)
+    reasoned(service.ops.delete_item_detailed(&caller, ItemContent::SSH_KEY, &request).await)
 }

@@ -1,0 +1,50 @@
+//! The `reason` and the `field` of refusals.
+
+use serde_json::{Value, json};
+
+use super::{KEY, Market};
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn each_call_with_reasons_names_the_field_that_it_refuses() {
+    let Market { site, acme, operator, .. } = Market::start().await;
+    acme.must("POST servers", json!({ "name": "web", "count": 2, "type": "gpu-8" })).await;
+    acme.must("PUT security-groups/web", json!({})).await;
+    let long = "x".repeat(300);
+
+    for (line, body, expected) in [
+        ("POST tenants", json!({ "name": "acme" }), "409 name_taken name"),
+        ("POST tenants", json!({ "name": long }), "400 invalid name"),
+        ("POST tenants", json!({ "name": "new", "blocks": ["10.64.0.0/24"] }), "409 refused blocks"),
+        ("PATCH tenants/acme", json!({ "version": "x" }), "400 invalid version"),
+        ("PATCH tenants/acme", json!({ "quota": { " ": 1 } }), "400 invalid quota"),
+        (&format!("DELETE tenants/{long}"), Value::Null, "400 invalid tenant"),
+        ("GET tenants?page_token=x", Value::Null, "400 invalid page_token"),
+        ("PUT ssh-keys/key", json!({ "public_key": KEY }), "400 invalid tenant"),
+        ("POST servers", json!({ "name": "db" }), "400 invalid tenant"),
+    ] {
+        assert_eq!(operator.refusal(line, body).await, expected, "{line}");
+    }
+
+    for (line, body, expected) in [
+        ("GET usage?from=x", Value::Null, "400 invalid from"),
+        ("GET usage?page_token=x", Value::Null, "400 invalid page_token"),
+        ("GET instance-types?tenant=globex", Value::Null, "403 forbidden tenant"),
+        ("GET images?tenant=globex", Value::Null, "403 forbidden tenant"),
+        ("GET ssh-keys?tenant=globex", Value::Null, "403 forbidden tenant"),
+        ("DELETE images/os?tenant=globex", Value::Null, "403 forbidden tenant"),
+        ("PUT images/os", json!({ "url": "https://site.example/os.raw" }), "400 invalid sha256"),
+        ("GET servers?page_token=x", Value::Null, "400 invalid page_token"),
+        ("GET servers?name=db&wait_for=ready", Value::Null, "404 not_found wait_for"),
+        ("GET servers/web", Value::Null, "400 invalid server"),
+        ("DELETE servers/web", Value::Null, "400 invalid server"),
+        ("POST servers/web/stop", Value::Null, "400 invalid server"),
+        ("POST servers", json!({ "name": "db", "type": "cpu", "ssh_keys": ["no key"] }), "400 invalid ssh_keys"),
+        ("PATCH servers/web-1", json!({ "labels": { "a": long } }), "400 invalid labels"),
+        ("PATCH security-groups/web", json!({ "remove_rules": ["x"] }), "400 invalid remove_rules"),
+        ("PATCH security-groups/web", json!({ "version": "x" }), "400 invalid version"),
+        ("PATCH security-groups/web", json!({ "add_rules": [{ "source": "x" }] }), "400 invalid"),
+    ] {
+        assert_eq!(acme.refusal(line, body).await, expected, "{line}");
+    }
+    site.daemon.stop().await;
+}
