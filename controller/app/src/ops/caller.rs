@@ -150,6 +150,8 @@ impl Role {
                     || matches!(permission, ReadBelongings | ReadRecords)
             }
             Self::Tenant => matches!(permission, ReadVersion | ReadInstances | ManageInstances | ReadBelongings),
+            // No credential gives this role. The store would read its empty name as all tenants, or as the site.
+            Self::OfTenant(name) if name.is_empty() => false,
             Self::OfTenant(_) => Self::Tenant.has(permission) || matches!(permission, ManageBelongings | ReadRecords),
             Self::FabricAgent => matches!(permission, ReadVersion | RunFabricAgent),
             Self::Observer => matches!(permission, ReadVersion | ReportEvents | ReadHealth | ReportHealth),

@@ -9,6 +9,7 @@ use super::{
     detailed_error::{DetailedError, field_error, invalid_field},
     error::{OpError, invalid},
     reason::Reason,
+    tenant_name::TenantName,
 };
 
 /// Limit for names, ids and sources, in bytes.
@@ -101,12 +102,20 @@ fn check_bytes(field: &(impl Display + ?Sized), text: &str, max: usize) -> Resul
 /// Checks the name of a VPC, a group, a service, a rack or a tenant.
 pub(super) fn check_name(field: &str, text: &str) -> Result<(), DetailedError> {
     if text.is_empty() || text.len() > MAX_RESOURCE_NAME_BYTES || text.chars().any(char::is_control) {
-        return Err(invalid_field(
-            field,
-            format!("must have 1 to {MAX_RESOURCE_NAME_BYTES} bytes without control characters"),
-        ));
+        return Err(invalid_name(field));
     }
     Ok(())
+}
+
+/// Returns the tenant of a VPC, a group or a partition that is to be stored. A missing one is refused like an empty name.
+pub(super) fn required_tenant(field: &str, tenant: Option<TenantName>) -> Result<TenantName, DetailedError> {
+    let tenant = tenant.ok_or_else(|| invalid_name(field))?;
+    check_name(field, tenant.as_str())?;
+    Ok(tenant)
+}
+
+fn invalid_name(field: &str) -> DetailedError {
+    invalid_field(field, format!("must have 1 to {MAX_RESOURCE_NAME_BYTES} bytes without control characters"))
 }
 
 /// Checks the name, the description and the labels of an instance or a partition.

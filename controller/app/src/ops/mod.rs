@@ -35,6 +35,7 @@ mod rule_packs;
 mod scope;
 mod servers;
 mod settings;
+mod tenant_name;
 mod tenants;
 mod vacancies;
 

@@ -29,42 +29,79 @@ use super::{
     detailed_error::{DetailedError, field_error, invalid_field},
     error::OpError,
     fields::check_name,
+    tenant_name::{ScopedName, TenantFilter, TenantName},
 };
 
+/// Says whose resources a role sees.
+enum Visibility<'a> {
+    AllTenants,
+    OwnTenant(&'a str),
+    NoTenant,
+}
+
 impl Caller {
-    /// Returns the tenant that the caller is bound to, if it is bound to one.
-    #[must_use]
-    pub fn tenant(&self) -> Option<&str> {
+    /// The match names every role, so that a new role does not compile until somebody has decided what it sees.
+    fn visibility(&self) -> Visibility<'_> {
         match self.role() {
-            Role::OfTenant(name) => Some(name),
-            _ => None,
+            Role::Anybody | Role::Operator | Role::Viewer | Role::Tenant => Visibility::AllTenants,
+            Role::OfTenant(name) => Visibility::OwnTenant(name),
+            // A DPU gets its own host's instance through `authorize_for`, and not by its tenant.
+            Role::Nobody | Role::Machine(_) | Role::Observer | Role::Service(_) | Role::FabricAgent => {
+                Visibility::NoTenant
+            }
         }
     }
 
-    /// Returns true if the caller may see this tenant's resources. Callers that are not bound to a tenant see all.
+    /// Returns the tenant that the caller is bound to, if it is bound to one.
     #[must_use]
-    pub fn sees(&self, tenant: &str) -> bool {
-        self.tenant().is_none_or(|own| own == tenant)
+    pub fn tenant(&self) -> Option<&str> {
+        match self.visibility() {
+            Visibility::OwnTenant(name) => Some(name),
+            Visibility::AllTenants | Visibility::NoTenant => None,
+        }
     }
 
-    /// Returns true if a resource of `owner` belongs in the caller's list. `asked` is the tenant that the request
-    /// filters by, or empty.
-    pub(super) fn lists(&self, asked: &str, owner: &str) -> bool {
-        self.sees(owner) && (asked.is_empty() || asked == owner)
+    fn tenant_name(&self) -> Option<TenantName> {
+        self.tenant().map(TenantName::new)
+    }
+
+    /// Returns true if the caller may see this tenant's resources. Operators, viewers and the tenants' service see all, a
+    /// bound caller sees its own, and machines and other services see none.
+    #[must_use]
+    pub fn sees(&self, tenant: &str) -> bool {
+        match self.visibility() {
+            Visibility::AllTenants => true,
+            Visibility::OwnTenant(own) => own == tenant,
+            Visibility::NoTenant => false,
+        }
+    }
+
+    /// Returns true if a resource of `owner` belongs in a list that the caller has `asked` for.
+    pub(super) fn lists(&self, asked: &TenantFilter, owner: &str) -> bool {
+        self.sees(owner) && asked.includes(owner)
+    }
+
+    /// Narrows a filter to what the caller sees. Returns `None` if it sees nothing of what it has asked for.
+    pub(super) fn narrow(&self, asked: &TenantFilter) -> Option<TenantFilter> {
+        match self.visibility() {
+            Visibility::AllTenants => Some(asked.clone()),
+            Visibility::OwnTenant(own) if asked.includes(own) => Some(TenantFilter::Only(TenantName::new(own))),
+            Visibility::OwnTenant(_) | Visibility::NoTenant => None,
+        }
     }
 
     /// Returns a stored name as the caller knows it: a bound caller gets it without its own `@TENANT`.
     #[must_use]
     pub fn shown<'a>(&self, stored: &'a str) -> &'a str {
-        let Some(tenant) = self.tenant() else { return stored };
-        stored.strip_suffix(tenant).and_then(|rest| rest.strip_suffix('@')).unwrap_or(stored)
+        let Some(tenant) = &self.tenant_name() else { return stored };
+        ScopedName::from_stored(stored, tenant).map_or(stored, |scoped| scoped.name)
     }
 
     /// Returns the stored names that the caller can mean by `name`, in the order in which to try them. What is found
     /// under them can be another tenant's, so the operation still has to ask [`Caller::sees`].
     pub(super) fn candidate_names(&self, name: &str) -> Vec<String> {
-        match self.tenant() {
-            Some(tenant) => candidate_names(name, tenant).into(),
+        match &self.tenant_name() {
+            Some(tenant) => ScopedName { name, tenant }.candidates().into(),
             None => vec![name.to_owned()],
         }
     }
@@ -72,11 +109,11 @@ impl Caller {
     /// Checks the name of a new VPC or security group, and returns the name under which to store it.
     pub(super) fn name_to_store(&self, name: &str) -> Result<String, DetailedError> {
         check_name("name", name)?;
-        let Some(tenant) = self.tenant() else { return Ok(name.to_owned()) };
-        if name.contains('@') {
+        let Some(tenant) = &self.tenant_name() else { return Ok(name.to_owned()) };
+        if name.contains(ScopedName::SEPARATOR) {
             return Err(invalid_field("name", "must not have `@`"));
         }
-        let stored = format!("{name}@{tenant}");
+        let stored = ScopedName { name, tenant }.to_stored();
         if check_name("name", &stored).is_err() {
             return Err(invalid_field("name", "is too long beside the tenant's name"));
         }
@@ -84,11 +121,14 @@ impl Caller {
     }
 
     /// Returns the tenant that a request is for: the one that it names in `field`, or else the caller's own. The result
-    /// is empty if there is neither. A bound caller that names another tenant is refused.
-    pub(super) fn tenant_for(&self, field: &str, named: &str) -> Result<String, DetailedError> {
-        let names_another = !named.is_empty() && !self.sees(named);
-        self.leave_to_operators(field, names_another, "acting for another tenant")?;
-        Ok(self.tenant().unwrap_or(named).to_owned())
+    /// is `None` if there is neither. A bound caller that names another tenant is refused.
+    pub(super) fn tenant_for(&self, field: &str, named: &str) -> Result<Option<TenantName>, DetailedError> {
+        let Some(named) = TenantName::from_optional(named) else { return Ok(self.tenant_name()) };
+        if !self.sees(named.as_str()) {
+            let why = format!("acting for another tenant is not for {self}");
+            return Err(field_error(OpError::PermissionDenied, field, why));
+        }
+        Ok(Some(named))
     }
 
     /// Refuses a bound caller an option of a request, if the option `is_asked` for. All other callers pass, also the
@@ -115,8 +155,58 @@ impl Caller {
     }
 }
 
-/// Returns the stored names that `name` can stand for within a tenant: first as an operator would have created it, then
-/// as the tenant would have.
-pub(super) fn candidate_names(name: &str, tenant: &str) -> [String; 2] {
-    [name.to_owned(), format!("{name}@{tenant}")]
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::ops::caller::{Permission, WorkScope};
+
+    fn bound_to(tenant: &str) -> Caller {
+        Caller::new(Role::OfTenant(tenant.into()), None)
+    }
+
+    #[test]
+    fn an_unbound_role_sees_tenants_only_if_it_may_read_instances() {
+        let service = Role::Service(WorkScope::matching(&["*".to_owned()]));
+        for role in [
+            Role::Anybody,
+            Role::Operator,
+            Role::Viewer,
+            Role::Tenant,
+            Role::Nobody,
+            Role::Observer,
+            Role::FabricAgent,
+            service,
+        ] {
+            let may_read = role.has(Permission::ReadInstances);
+            let caller = Caller::new(role, None);
+            assert_eq!(caller.sees("acme"), may_read, "{caller}");
+            assert_eq!(caller.narrow(&TenantFilter::All).is_some(), may_read, "{caller}");
+        }
+    }
+
+    #[test]
+    fn a_bound_caller_that_names_no_tenant_gets_its_own() {
+        let caller = bound_to("acme");
+        let acme = TenantName::new("acme");
+        assert_eq!(caller.tenant_for("tenant", "").unwrap(), Some(acme.clone()));
+        assert_eq!(caller.narrow(&TenantFilter::from_request("")), Some(TenantFilter::Only(acme)));
+    }
+
+    #[test]
+    fn a_bound_caller_gets_nothing_of_another_tenant() {
+        let caller = bound_to("acme");
+        for other in ["globex", "Acme", "acme ", "x@acme"] {
+            assert!(!caller.lists(&TenantFilter::All, other));
+            assert_eq!(caller.narrow(&TenantFilter::from_request(other)), None);
+            assert!(matches!(caller.tenant_for("tenant", other).unwrap_err().error(), OpError::PermissionDenied(_)));
+        }
+    }
+
+    #[test]
+    fn a_caller_bound_to_an_empty_name_is_neither_the_site_nor_all_tenants() {
+        for permission in [Permission::ReadRecords, Permission::ReadBelongings, Permission::ManageBelongings] {
+            assert!(bound_to("acme").require(permission).is_ok());
+            assert!(bound_to("").require(permission).is_err());
+        }
+    }
 }

@@ -198,3 +198,24 @@ async fn sitectl_works_with_a_tenants_token_and_with_a_portals() {
     assert_eq!(portal.call("POST vpcs", json!({ "name": "x", "tenant_organization_id": "acme" })).await.0, 403);
     market.site.daemon.stop().await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_tenant_whose_name_has_an_at_sign_rents_servers_of_its_own() {
+    let Market { site, acme, operator, .. } = Market::start().await;
+    // A VPC creates its tenant under a name that `POST tenants` refuses. This one ends like the scoped names of acme.
+    let name = "R and D@acme";
+    let vpc = json!({ "name": "lab", "tenant_organization_id": name, "prefixes": ["10.66.0.0/24"] });
+    operator.must("POST vpcs", vpc).await;
+    let token = operator.must("POST tokens", json!({ "name": "lab", "role": "tenant", "tenant": name })).await;
+    let lab = super::Client { token: token["secret"].as_str().unwrap().into(), ..acme.clone() };
+
+    lab.must("PUT security-groups/web", json!({})).await;
+    lab.must("POST servers", json!({ "name": "one", "type": "cpu", "security_group": "web" })).await;
+    assert_eq!(lab.get("servers/one").await["security_group"], "web");
+    assert_eq!(operator.get("servers/one").await["security_group"], "web@R and D@acme");
+
+    assert_eq!(acme.refusal("GET servers/one", json!(null)).await, "404 not_found");
+    let borrowed = json!({ "name": "two", "type": "gpu-8", "security_group": "web@R and D" });
+    assert_eq!(acme.refusal("POST servers", borrowed).await, "400 unknown_name security_group");
+    site.daemon.stop().await;
+}

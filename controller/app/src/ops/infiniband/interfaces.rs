@@ -16,6 +16,7 @@ use crate::ops::{
     context::Operations,
     detailed_error::{DetailedError, field_error, invalid_field},
     error::OpError,
+    tenant_name::TenantName,
 };
 
 const FIELD: &str = "config.infiniband.ib_interfaces";
@@ -30,7 +31,7 @@ impl Operations {
         &self,
         tx: &mut Tx,
         config: &mut forge::InstanceConfig,
-        tenant: &str,
+        tenant: &TenantName,
         record: &HostRecord,
     ) -> Result<(), DetailedError> {
         let before = record.instance.as_ref().and_then(|instance| instance.config.infiniband.as_ref());
@@ -109,14 +110,14 @@ async fn partition_of(
     tx: &mut Tx,
     field: &str,
     id: Option<&common::IbPartitionId>,
-    tenant: &str,
+    tenant: &TenantName,
 ) -> Result<IbPartitionId, DetailedError> {
     let id = id
         .ok_or_else(|| invalid_field(field, "is missing"))?
         .value
         .parse()
         .map_err(|error| invalid_field(field, error))?;
-    let is_usable = tx.partition(id).await?.is_some_and(|one| one.tenant == tenant && !one.is_terminating);
+    let is_usable = tx.partition(id).await?.is_some_and(|one| tenant.is(&one.tenant) && !one.is_terminating);
     if is_usable { Ok(id) } else { Err(invalid_field(field, "the tenant has no such partition")) }
 }
 

@@ -10,7 +10,7 @@ use crate::ops::{
     caller::{Caller, Permission},
     context::Operations,
     error::{OpError, invalid},
-    fields::{check_metadata, check_name, optional_version},
+    fields::{check_metadata, check_name, optional_version, required_tenant},
 };
 
 const TENANT: &str = "config.tenantOrganizationId";
@@ -30,9 +30,9 @@ impl Operations {
         caller.require(Permission::ManageBelongings)?;
         let pool = self.fabric_settings()?.pool;
         let config = request.config.ok_or_else(|| invalid("config", "is missing"))?;
-        let (tenant, metadata) =
-            (caller.tenant_for(TENANT, &config.tenant_organization_id)?, named(request.metadata, &config.name)?);
-        check_name(TENANT, &tenant)?;
+        let tenant = caller.tenant_for(TENANT, &config.tenant_organization_id)?;
+        let metadata = named(request.metadata, &config.name)?;
+        let tenant = required_tenant(TENANT, tenant)?;
         let id = request
             .id
             .as_ref()
@@ -46,10 +46,10 @@ impl Operations {
             return Err(invalid(PKEY, format_args!("{key} is outside the site's pool, {pool}")));
         }
         let mut tx = self.begin(caller).await?;
-        self.admit_tenant(&mut tx, caller, &tenant).await?;
+        self.admit_tenant(&mut tx, caller, tenant.as_str()).await?;
         let all = tx.partitions().await?;
         caller.check_tenant_limit(
-            || all.iter().filter(|one| one.tenant == tenant).count(),
+            || all.iter().filter(|partition| tenant.is(&partition.tenant)).count(),
             MAX_OF_TENANT,
             "partitions",
         )?;
@@ -69,7 +69,8 @@ impl Operations {
                 .find(|key| !taken.contains(key))
                 .ok_or_else(|| OpError::Exhausted(format!("{PKEY}: all keys from {pool} are in use")))?,
         };
-        let partition = IbPartition::new(id, tenant, pkey, metadata, ConfigVersion::first(Timestamp::now().micros()));
+        let partition =
+            IbPartition::new(id, tenant.to_string(), pkey, metadata, ConfigVersion::first(Timestamp::now().micros()));
         check_unique(&all, &partition)?;
         tx.put_partition(&partition).await?;
         tx.describe(format!("created partition {} with the key {pkey}", partition.metadata.name));

@@ -28,6 +28,7 @@ use crate::{
         fields::{check_metadata, instance_id, machine_id, short_text},
         networks::limits::check_size,
         restore::fencing::fenced_addresses,
+        tenant_name::TenantName,
     },
     rule_packs::{Availability, Blocker},
 };
@@ -50,7 +51,7 @@ struct Allocation {
     id: Option<InstanceId>,
     /// If the host has to be of one.
     instance_type: Option<String>,
-    tenant: String,
+    tenant: TenantName,
     config: forge::InstanceConfig,
     network: forge::InstanceNetworkConfig,
     metadata: forge::Metadata,
@@ -252,7 +253,7 @@ impl Operations {
         let mut instance = Instance {
             id,
             host,
-            tenant,
+            tenant: tenant.to_string(),
             instance_type_id: of_host.clone(),
             config,
             metadata,
@@ -286,8 +287,8 @@ impl Operations {
 
     /// Why the host cannot be allocated now. A missing primary DPU is left to the admission of the network, whose error
     /// names the field.
-    fn allocation_refusal(&self, record: &HostRecord, tenant: &str, allow_unhealthy: bool) -> Option<String> {
-        match self.queries.availability_for(record, tenant, allow_unhealthy) {
+    fn allocation_refusal(&self, record: &HostRecord, tenant: &TenantName, allow_unhealthy: bool) -> Option<String> {
+        match self.queries.availability_for(record, tenant.as_str(), allow_unhealthy) {
             Availability::Free | Availability::Unallocatable(Blocker::NoPrimaryDpu) => None,
             Availability::Unallocatable(blocker) => Some(blocker.describe(record)),
             Availability::Busy(reason) => Some(reason),

@@ -12,6 +12,7 @@ use crate::{
         error::OpError,
         fields::required_text,
         networks::security_group::group_of,
+        tenant_name::TenantName,
     },
 };
 
@@ -19,7 +20,7 @@ use crate::{
 const MAX_CONFIG_BYTES: usize = 128 << 10;
 
 /// Checks the tenant part of a config, and returns the tenant.
-pub(super) fn check_config(config: &forge::InstanceConfig) -> Result<String, DetailedError> {
+pub(super) fn check_config(config: &forge::InstanceConfig) -> Result<TenantName, DetailedError> {
     let size = config.encoded_len();
     if size > MAX_CONFIG_BYTES {
         return Err(invalid_field("config", format_args!("{size} bytes are more than {MAX_CONFIG_BYTES}")));
@@ -37,7 +38,7 @@ pub(super) fn check_config(config: &forge::InstanceConfig) -> Result<String, Det
             return Err(invalid_field("config.tenant.hostname", error));
         }
     }
-    Ok(organization)
+    Ok(TenantName::new(&organization))
 }
 
 /// Fills in the tenant of a caller that is bound to one, and refuses what it may not choose, unless it has that `before`.
@@ -50,7 +51,9 @@ pub(super) fn scope_config(
         return Ok(());
     }
     let named = &mut config.tenant.get_or_insert_default().tenant_organization_id;
-    *named = caller.tenant_for("config.tenant.tenant_organization_id", named)?;
+    if let Some(tenant) = caller.tenant_for("config.tenant.tenant_organization_id", named)? {
+        *named = tenant.to_string();
+    }
     let had = before.and_then(|before| before.network.as_ref());
     let Some(network) = config.network.as_ref().filter(|network| Some(*network) != had) else { return Ok(()) };
     caller.leave_to_operators("config.network.auto", network.auto, "the site's own network")?;
@@ -62,7 +65,7 @@ pub(super) fn scope_config(
 pub(super) async fn check_group(
     tx: &mut Tx,
     config: &mut forge::InstanceConfig,
-    tenant: &str,
+    tenant: &TenantName,
 ) -> Result<(), DetailedError> {
     if let Some(name) = config.network_security_group_id.as_mut().filter(|name| !name.is_empty())
         && let Some(group) = group_of(tx, tenant, name).await?
@@ -70,8 +73,10 @@ pub(super) async fn check_group(
         *name = group.name;
         return Ok(());
     }
-    check_security_group(tx, config.network_security_group_id.as_deref(), tenant).await.map_err(|error| match error {
-        SecurityGroupError::Unknown { .. } => invalid_field("config.network_security_group_id", error),
-        error => OpError::from(error).into(),
+    check_security_group(tx, config.network_security_group_id.as_deref(), tenant.as_str()).await.map_err(|error| {
+        match error {
+            SecurityGroupError::Unknown { .. } => invalid_field("config.network_security_group_id", error),
+            error => OpError::from(error).into(),
+        }
     })
 }

@@ -15,6 +15,7 @@ use crate::ops::{
     fields::instance_id,
     networks::vpc::cached_vpc,
     paging::{Page, PageSize, time_and_id},
+    tenant_name::{TenantFilter, TenantName},
     tenants::capacity::rented_hosts,
 };
 
@@ -41,7 +42,10 @@ impl Operations {
         caller.require(Permission::ReadInstances)?;
         let vpc: Option<VpcId> =
             filter.vpc_id.as_deref().map(|text| text.parse().map_err(|error| invalid("vpc_id", error))).transpose()?;
-        let hosts = rented_hosts(&*self.store.cached().await?, caller, filter.tenant_org_id.as_deref());
+        // This field is optional on the wire, so an empty name is given, and matches no instance.
+        let tenants =
+            filter.tenant_org_id.as_deref().map(TenantName::new).map_or(TenantFilter::All, TenantFilter::Only);
+        let hosts = rented_hosts(&*self.store.cached().await?, caller, &tenants);
         let found = positions(&hosts, |instance| matches(filter, vpc, instance));
         Ok(found.into_iter().map(|(_, id)| id).collect())
     }
@@ -60,7 +64,7 @@ impl Operations {
         let vpc = (!request.vpc.is_empty())
             .then(|| cached_vpc(&cache.networks(), caller, &request.vpc).map(|vpc| vpc.id).ok_or_else(missing));
         let (vpc, name) = (vpc.transpose()?, request.name.to_lowercase());
-        let tenant_org_id = Some(request.tenant.clone()).filter(|tenant| !tenant.is_empty());
+        let tenants = TenantFilter::from_request(&request.tenant);
         let label = (!request.label.is_empty()).then(|| match request.label.split_once('=') {
             Some((key, value)) => forge::Label { key: key.to_owned(), value: Some(value.to_owned()) },
             None => forge::Label { key: request.label.clone(), value: None },
@@ -70,8 +74,8 @@ impl Operations {
             state.ok_or_else(|| invalid("state", "is not a state of instances, such as `ready`"))
         });
         let state = state.transpose()?;
-        let filter = forge::InstanceSearchFilter { tenant_org_id, label, ..forge::InstanceSearchFilter::default() };
-        let mut found = positions(&rented_hosts(&cache, caller, filter.tenant_org_id.as_deref()), |instance| {
+        let filter = forge::InstanceSearchFilter { label, ..forge::InstanceSearchFilter::default() };
+        let mut found = positions(&rented_hosts(&cache, caller, &tenants), |instance| {
             Some((instance.created_at, instance.id)) > after
                 && matches(&filter, vpc, instance)
                 && (name.is_empty() || instance.metadata.name.to_lowercase() == name)
@@ -191,7 +195,7 @@ impl Operations {
 
 /// The only instance with a name that the caller sees.
 fn named(site: &SiteCache, caller: &Caller, name: &str) -> Result<Option<InstanceId>, OpError> {
-    let hosts = rented_hosts(site, caller, None);
+    let hosts = rented_hosts(site, caller, &TenantFilter::All);
     let all = hosts.iter().filter_map(|record| record.instance.as_ref());
     let fitting = Vec::from_iter(all.filter(|one| !name.is_empty() && one.metadata.name == name));
     let describe = |one: &&Instance| (one.id.to_string(), format!("of {}", one.tenant));

@@ -15,6 +15,7 @@ use crate::{
         error::OpError,
         fields::check_name,
         reason::Reason,
+        tenant_name::{Owner, TenantName},
         tenants::accounts::stored_tenant,
     },
 };
@@ -48,7 +49,7 @@ impl Operations {
     ) -> Result<tenants::SshKey, DetailedError> {
         caller.require(Permission::ManageBelongings)?;
         let public_key = check_key(&request.public_key).map_err(|error| invalid_field("public_key", error))?;
-        if caller.tenant_for("tenant", &request.tenant)?.is_empty() {
+        if caller.tenant_for("tenant", &request.tenant)?.is_none() {
             return Err(invalid_field("tenant", "is missing"));
         }
         let item =
@@ -68,16 +69,17 @@ impl Operations {
         if name.contains(' ') {
             return Err(invalid_field("name", "must not have a space"));
         }
-        let item = NamedItem::new(caller.tenant_for("tenant", tenant)?, name, content);
+        let owner = owner_for(caller, tenant)?;
+        let item = NamedItem::new(owner.as_stored().to_owned(), name, content);
         let mut tx = self.begin(caller).await?;
-        if !item.tenant.is_empty() {
-            stored_tenant(&mut tx, &item.tenant).await?;
+        if let Owner::Tenant(tenant) = &owner {
+            stored_tenant(&mut tx, tenant.as_str()).await?;
         }
         let others =
-            tx.items_of(&item.tenant).await?.iter().filter(|it| !is(it, item.content.kind(), &item.name)).count();
+            tx.items_of(owner.as_stored()).await?.iter().filter(|it| !is(it, item.content.kind(), &item.name)).count();
         caller.check_tenant_limit(|| others, MAX_ITEMS, "images and keys")?;
         tx.put_item(&item).await?;
-        tx.describe(format!("set {}", describe(&item)));
+        tx.describe(format!("set {}", describe(&item, &owner)));
         tx.commit().await?;
         Ok(item)
     }
@@ -90,15 +92,19 @@ impl Operations {
         request: &tenants::NamedRef,
     ) -> Result<(), DetailedError> {
         caller.require(Permission::ManageBelongings)?;
-        let tenant = caller.tenant_for("tenant", &request.tenant)?;
-        crate::ops::fields::short_text("tenant", &tenant)?;
+        let owner = owner_for(caller, &request.tenant)?;
+        crate::ops::fields::short_text("tenant", owner.as_stored())?;
         let mut tx = self.begin(caller).await?;
-        let owner = if tenant.is_empty() { "the site" } else { "the tenant" };
-        let missing = || OpError::NotFound(format!("{owner} has no {kind} `{}`", request.name.escape_default()));
-        let item =
-            tx.items_of(&tenant).await?.into_iter().find(|it| is(it, kind, &request.name)).ok_or_else(missing)?;
+        let who = if owner == Owner::Site { "the site" } else { "the tenant" };
+        let missing = || OpError::NotFound(format!("{who} has no {kind} `{}`", request.name.escape_default()));
+        let item = tx
+            .items_of(owner.as_stored())
+            .await?
+            .into_iter()
+            .find(|it| is(it, kind, &request.name))
+            .ok_or_else(missing)?;
         tx.remove_item(&item).await?;
-        tx.describe(format!("deleted {}", describe(&item)));
+        tx.describe(format!("deleted {}", describe(&item, &owner)));
         Ok(tx.commit().await?)
     }
 
@@ -128,15 +134,24 @@ impl Operations {
 
     async fn items(&self, caller: &Caller, tenant: &str) -> Result<Vec<Arc<NamedItem>>, DetailedError> {
         caller.require(Permission::ReadBelongings)?;
-        let (tenant, site) = (caller.tenant_for("tenant", tenant)?, self.store.cached().await?);
-        Ok(if tenant.is_empty() { site.items.all() } else { usable(&site, &tenant) })
+        let tenant = caller.tenant_for("tenant", tenant)?;
+        let cache = self.store.cached().await?;
+        match tenant {
+            Some(tenant) => Ok(usable(&cache, &tenant)),
+            None => Ok(cache.items.all()),
+        }
     }
+}
+
+/// Returns whose item a request changes. It is the site's only if an unbound caller names no tenant.
+fn owner_for(caller: &Caller, named: &str) -> Result<Owner, DetailedError> {
+    Ok(caller.tenant_for("tenant", named)?.map_or(Owner::Site, Owner::Tenant))
 }
 
 /// What a name of a tenant's request stands for. `field` has the name.
 pub(in crate::ops) fn content_of(
     site: &SiteCache,
-    tenant: &str,
+    tenant: &TenantName,
     kind: &str,
     field: &str,
     name: &str,
@@ -164,16 +179,15 @@ pub(in crate::ops) fn unknown<'a>(
 }
 
 /// A tenant's own, and then the site's.
-fn usable(site: &SiteCache, tenant: &str) -> Vec<Arc<NamedItem>> {
-    [site.items.get(tenant), site.items.get("")].concat()
+fn usable(site: &SiteCache, tenant: &TenantName) -> Vec<Arc<NamedItem>> {
+    [site.items.get(tenant.as_str()), site.items.get(Owner::Site.as_stored())].concat()
 }
 
 fn is(item: &NamedItem, kind: &str, name: &str) -> bool {
     item.content.kind() == kind && item.name == name
 }
 
-fn describe(item: &NamedItem) -> String {
-    let owner = if item.tenant.is_empty() { "the site" } else { &item.tenant };
+fn describe(item: &NamedItem, owner: &Owner) -> String {
     format!("{} {} of {owner}", item.content.kind(), item.name)
 }
 

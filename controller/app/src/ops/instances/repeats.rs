@@ -11,6 +11,7 @@ use crate::ops::{
     context::Operations,
     error::{OpError, invalid},
     fields::required_text,
+    tenant_name::{TenantFilter, TenantName},
     tenants::capacity::rented_hosts,
 };
 
@@ -54,7 +55,7 @@ impl Operations {
             request.metadata.iter().flat_map(|metadata| &metadata.labels).find(|label| !keys.insert(&label.key));
         let twice = twice.map(|label| format!("the label `{}` is given twice", label.key.escape_default()));
         let shared = request.config.as_ref().and_then(hostname).and_then(|name| {
-            let hosts = rented_hosts(&*self.cached_now()?, caller, Some(tenant));
+            let hosts = rented_hosts(&*self.cached_now()?, caller, &TenantFilter::Only(TenantName::new(tenant)));
             let mut others = hosts.iter().filter_map(|record| record.instance.as_ref());
             let other = others.find(|other| {
                 other.deletion_requested_at.is_none()

@@ -10,6 +10,7 @@ use types::Timestamp;
 use crate::ops::{
     detailed_error::{DetailedError, field_error, invalid_field},
     error::OpError,
+    tenant_name::TenantName,
 };
 
 const FIELD: &str = "config.dpu_extension_services.service_configs";
@@ -21,7 +22,7 @@ const MAX_SERVICES: usize = 8;
 pub(super) async fn wanted_services(
     tx: &mut Tx,
     config: &forge::InstanceConfig,
-    tenant: &str,
+    tenant: &TenantName,
     record: &HostRecord,
 ) -> Result<Vec<ExtensionService>, DetailedError> {
     let named = config.dpu_extension_services.as_ref().map_or(&[][..], |all| &all.service_configs);
@@ -36,7 +37,8 @@ pub(super) async fn wanted_services(
             return Err(invalid_field(&field, "is named twice"));
         }
         let versions = tx.extension_service(&id.to_string()).await?;
-        let Some(newest) = versions.last().filter(|newest| newest.tenant == tenant).map(|newest| newest.version) else {
+        let Some(newest) = versions.last().filter(|newest| tenant.is(&newest.tenant)).map(|newest| newest.version)
+        else {
             return Err(invalid_field(&field, "the tenant has no such service"));
         };
         let unknown =

@@ -14,6 +14,7 @@ use crate::ops::{
     context::Operations,
     detailed_error::{DetailedError, FieldFault, field_error, invalid_field, invalid_fields},
     error::OpError,
+    tenant_name::TenantName,
 };
 
 impl Operations {
@@ -22,12 +23,12 @@ impl Operations {
         &self,
         network: &forge::InstanceNetworkConfig,
         vpcs: &[Vpc],
-        tenant: &str,
+        tenant: &TenantName,
         host: &HostRecord,
         in_use: &[InstanceInterface],
     ) -> Result<Vec<DesiredInterface>, DetailedError> {
         let site = self.active_network()?;
-        let wanted = desired_interfaces(&site, network, vpcs, tenant, host).map_err(invalid_interfaces)?;
+        let wanted = desired_interfaces(&site, network, vpcs, tenant.as_str(), host).map_err(invalid_interfaces)?;
         // A host boots by the first port of its primary DPU.
         let boots_by = wanted.iter().find(|one| one.dpu_position == 0 && one.function == PortFunction::Physical);
         let vpc = boots_by

@@ -13,9 +13,9 @@ use crate::{
         context::Operations,
         detailed_error::{DetailedError, invalid_field},
         error::OpError,
-        fields::{check_name, check_version_of_change},
+        fields::{check_name, check_version_of_change, required_tenant},
         paging::Page,
-        scope::candidate_names,
+        tenant_name::{ScopedName, TenantFilter, TenantName},
     },
 };
 
@@ -46,7 +46,8 @@ impl Operations {
         caller.require(Permission::ReadBelongings)?;
         let site = self.store.cached().await?;
         let networks = site.networks();
-        let seen = networks.groups().filter(|group| caller.lists(tenant, &group.tenant));
+        let asked = TenantFilter::from_request(tenant);
+        let seen = networks.groups().filter(|group| caller.lists(&asked, &group.tenant));
         let (groups, next) = page.select(seen, |group| group.name.clone())?;
         Ok((groups.into_iter().map(|group| shown(caller, group.clone())).collect(), next))
     }
@@ -60,11 +61,13 @@ impl Operations {
         caller.require(Permission::ManageBelongings)?;
         let now = Timestamp::now();
         let (sent_version, field) = (request.version.clone(), "tenant_organization_id");
-        let tenant_organization_id = caller.tenant_for(field, &request.tenant_organization_id)?;
-        let mut group = parse_group(site::SecurityGroup { tenant_organization_id, ..request }, now)?;
+        let tenant = caller.tenant_for(field, &request.tenant_organization_id)?;
+        check_name("name", &request.name)?;
+        let tenant = required_tenant(field, tenant)?;
+        let mut group = parse_group(request, &tenant, now)?;
         let (mut tx, site) = self.begin_counting(caller).await?;
         self.admit_tenant(&mut tx, caller, &group.tenant).await?;
-        match group_of(&mut tx, &group.tenant, &group.name).await? {
+        match group_of(&mut tx, &tenant, &group.name).await? {
             Some(known) => {
                 let is_change = group.rules != known.rules || group.stateful_egress != known.stateful_egress;
                 check_version_of_change(&sent_version, known.version, is_change)?;
@@ -91,7 +94,7 @@ impl Operations {
         caller.require(Permission::ManageBelongings)?;
         let mut tx = self.begin(caller).await?;
         let name = &match caller.tenant() {
-            Some(tenant) => group_of(&mut tx, tenant, name).await?.ok_or_else(|| missing(name))?.name,
+            Some(tenant) => group_of(&mut tx, &TenantName::new(tenant), name).await?.ok_or_else(|| missing(name))?.name,
             None => name.to_owned(),
         };
         delete_security_group(&mut tx, name).await?;
@@ -105,7 +108,7 @@ impl Operations {
         let mut tx = self.begin(caller).await?;
         let vpc = &known_vpc(&mut tx, caller, vpc).await?;
         let stored = match group {
-            Some(name) => group_of(&mut tx, &vpc.tenant, name).await?,
+            Some(name) => group_of(&mut tx, &TenantName::new(&vpc.tenant), name).await?,
             None => None,
         };
         let group = stored.as_ref().map(|stored| stored.name.as_str()).or(group);
@@ -121,9 +124,14 @@ impl Operations {
 }
 
 /// The group that a name stands for within a tenant.
-pub(in crate::ops) async fn group_of(tx: &mut Tx, tenant: &str, name: &str) -> Result<Option<SecurityGroup>, OpError> {
-    for name in candidate_names(name, tenant) {
-        if let Some(group) = tx.security_group(&name).await?.filter(|group| group.tenant == tenant) {
+pub(in crate::ops) async fn group_of(
+    tx: &mut Tx,
+    tenant: &TenantName,
+    name: &str,
+) -> Result<Option<SecurityGroup>, OpError> {
+    let scoped = ScopedName { name, tenant };
+    for name in scoped.candidates() {
+        if let Some(group) = tx.security_group(&name).await?.filter(|group| tenant.is(&group.tenant)) {
             return Ok(Some(group));
         }
     }
@@ -138,13 +146,15 @@ fn missing(name: &str) -> OpError {
     StoreError::missing("security group", name.escape_default()).into()
 }
 
-fn parse_group(group: site::SecurityGroup, now: Timestamp) -> Result<SecurityGroup, DetailedError> {
-    check_name("name", &group.name)?;
-    check_name("tenant_organization_id", &group.tenant_organization_id)?;
+fn parse_group(
+    group: site::SecurityGroup,
+    tenant: &TenantName,
+    now: Timestamp,
+) -> Result<SecurityGroup, DetailedError> {
     let rules = parse_rules("rules", group.rules).map_err(|error| invalid_field(&error.field, error.fault))?;
     Ok(SecurityGroup {
         name: group.name,
-        tenant: group.tenant_organization_id,
+        tenant: tenant.to_string(),
         version: ConfigVersion::first(now.micros()),
         stateful_egress: group.stateful_egress,
         rules,

@@ -15,8 +15,9 @@ use crate::{
         caller::{Caller, Permission},
         context::Operations,
         error::{OpError, invalid},
-        fields::check_name,
+        fields::{check_name, required_tenant},
         paging::Page,
+        tenant_name::{TenantFilter, TenantName},
         tenants::accounts::check_blocks,
     },
 };
@@ -46,8 +47,9 @@ impl Operations {
         caller.require(Permission::ReadBelongings)?;
         let site = self.store.cached().await?;
         let networks = site.networks();
+        let asked = TenantFilter::from_request(tenant);
         let (vpcs, next) =
-            page.select(networks.vpcs().filter(|vpc| caller.lists(tenant, &vpc.tenant)), |vpc| vpc.name.clone())?;
+            page.select(networks.vpcs().filter(|vpc| caller.lists(&asked, &vpc.tenant)), |vpc| vpc.name.clone())?;
         Ok((vpcs.into_iter().map(|vpc| shown(&networks, caller, vpc)).collect(), next))
     }
 
@@ -56,8 +58,8 @@ impl Operations {
         caller.require(Permission::ManageBelongings)?;
         let site = &*self.active_network()?;
         check_network_name(&request.name)?;
-        let tenant = &caller.tenant_for("tenant_organization_id", &request.tenant_organization_id)?;
-        check_name("tenant_organization_id", tenant)?;
+        let tenant = caller.tenant_for("tenant_organization_id", &request.tenant_organization_id)?;
+        let tenant = &required_tenant("tenant_organization_id", tenant)?;
         caller.leave_to_operators(
             "routing_profile",
             !request.routing_profile.is_empty(),
@@ -73,13 +75,14 @@ impl Operations {
             text => text.parse().map_err(|error| invalid("virtualization", error))?,
         };
         let (mut tx, cache) = self.begin_counting(caller).await?;
-        let blocks = self.admit_tenant(&mut tx, caller, tenant).await?.blocks;
+        let blocks = self.admit_tenant(&mut tx, caller, tenant.as_str()).await?.blocks;
         let name = caller.name_to_store(&request.name)?;
         if caller.tenant().is_some() && find_vpc(&mut tx, caller, &request.name).await?.is_some() {
             return Err(OpError::AlreadyExists(format!("name: there is a VPC `{}` already", request.name)));
         }
-        let has =
-            || cache.networks().vpcs().filter(|vpc| vpc.tenant == *tenant).map(|vpc| vpc.prefixes.len()).sum::<usize>();
+        let has = || {
+            cache.networks().vpcs().filter(|vpc| tenant.is(&vpc.tenant)).map(|vpc| vpc.prefixes.len()).sum::<usize>()
+        };
         caller.check_tenant_limit(
             || has() + prefixes.len().saturating_sub(1),
             MAX_OF_TENANT,
@@ -98,7 +101,8 @@ impl Operations {
         }
         check_blocks(&mut tx, caller, tenant, &prefixes).await?;
         check_unmanaged(&prefixes).map_err(|error| caller.tenant().map_or(error, |_| prefix_in_use()))?;
-        let created = create_vpc(&mut tx, site, &name, tenant, virtualization, &prefixes, Timestamp::now()).await;
+        let created =
+            create_vpc(&mut tx, site, &name, tenant.as_str(), virtualization, &prefixes, Timestamp::now()).await;
         let mut vpc = created.map_err(|error| told(caller, error))?;
         if !request.routing_profile.is_empty() {
             vpc.routing_profile = Some(request.routing_profile.clone());
@@ -189,7 +193,7 @@ impl Operations {
         if vpc.prefixes.len() >= MAX_PREFIXES {
             return Err(invalid("vpc", format!("has {MAX_PREFIXES} prefixes and segments already")));
         }
-        check_blocks(&mut tx, caller, &vpc.tenant, &prefixes).await?;
+        check_blocks(&mut tx, caller, &TenantName::new(&vpc.tenant), &prefixes).await?;
         let segment = create_segment(&mut tx, site, &vpc, name, nets, Timestamp::now()).await?;
         self.check_fits_rollout(&Vpc { prefixes: vec![segment.clone()], ..vpc.clone() })?;
         self.check_change_of(&mut tx, "prefixes", &[vpc.peers.as_slice(), &[vpc.id]].concat()).await?;

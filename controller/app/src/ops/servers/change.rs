@@ -35,6 +35,7 @@ use crate::ops::{
     context::Operations,
     detailed_error::DetailedError,
     fields::{check_version, parse_version},
+    tenant_name::{TenantFilter, TenantName},
 };
 
 impl Operations {
@@ -48,15 +49,16 @@ impl Operations {
         check_unreserved("labels", request.labels.keys())?;
         check_unreserved("remove_labels", request.remove_labels.iter())?;
         let cache = self.store.cached().await?;
-        let instance = find_server(&cache, caller, &request.tenant, &request.server)?;
+        let instance = find_server(&cache, caller, &TenantFilter::from_request(&request.tenant), &request.server)?;
         let sent_version = parse_version("version", Some(&request.version))?;
 
+        let tenant = TenantName::new(&instance.tenant);
         let mut config = instance.config;
         if let Some(name) = &request.security_group {
-            config.network_security_group_id = resolve_security_group(&cache, caller, &instance.tenant, name)?;
+            config.network_security_group_id = resolve_security_group(&cache, caller, &tenant, name)?;
         }
         if let Some(name) = &request.partition {
-            config.infiniband = resolve_partition(&cache, &instance.tenant, name)?;
+            config.infiniband = resolve_partition(&cache, &tenant, name)?;
         }
         let mut metadata = instance.metadata;
         change_labels(&mut metadata.labels, request);
@@ -70,7 +72,7 @@ impl Operations {
         };
         let outcome = Box::pin(self.update_instance_detailed(caller, update)).await;
         // The cache is live, so this reads the instance as it is after the update.
-        let current = find_server(&cache, caller, "", &instance.id.to_string())?;
+        let current = find_server(&cache, caller, &TenantFilter::Only(tenant), &instance.id.to_string())?;
         if let Err(refusal) = outcome {
             check_version(&read_version, current.config_version)?;
             return Err(with_server_field(refusal));
@@ -82,7 +84,7 @@ impl Operations {
     pub async fn delete_server_detailed(&self, caller: &Caller, request: &ServerRef) -> Result<(), DetailedError> {
         caller.require(Permission::ManageInstances)?;
         let cache = self.store.cached().await?;
-        let id = find_server(&cache, caller, &request.tenant, &request.server)?.id;
+        let id = find_server(&cache, caller, &TenantFilter::from_request(&request.tenant), &request.server)?.id;
         let release = forge::InstanceReleaseRequest { id: Some(id.into()), ..Default::default() };
         Ok(self.release_instance(caller, release).await?)
     }

@@ -38,11 +38,12 @@ use crate::{
     ops::{
         caller::{Caller, Permission},
         context::Operations,
-        detailed_error::{DetailedError, field_error},
+        detailed_error::{DetailedError, field_error, invalid_field},
         error::OpError,
         fields::{instance_id, required_text, short_text},
         instances::allocate::InstanceNames,
         reason::Reason,
+        tenant_name::TenantName,
         tenants::{
             accounts::{check_known, check_quota},
             capacity::{count_of, hosts_of},
@@ -61,8 +62,9 @@ impl Operations {
         request: &CreateServersRequest,
     ) -> Result<Vec<Server>, DetailedError> {
         caller.require(Permission::ManageInstances)?;
-        let tenant = caller.tenant_for("tenant", &request.tenant)?;
-        required_text("tenant", &tenant)?;
+        let tenant =
+            caller.tenant_for("tenant", &request.tenant)?.ok_or_else(|| invalid_field("tenant", "is missing"))?;
+        required_text("tenant", tenant.as_str())?;
         let names = server_names(request)?;
         short_text("same", &request.same)?;
 
@@ -85,7 +87,7 @@ impl Operations {
         &self,
         cache: &SiteCache,
         caller: &Caller,
-        tenant: &str,
+        tenant: &TenantName,
         names: &[String],
         request: &CreateServersRequest,
     ) -> Result<Vec<InstanceId>, DetailedError> {
@@ -96,7 +98,7 @@ impl Operations {
         }
         let instance_type = &resolve_instance_type(cache, &request.r#type)?;
         let template = allocation_template(cache, caller, tenant, instance_type, request)?;
-        if let Some(record) = cache.tenants.get(tenant).pop() {
+        if let Some(record) = cache.tenants.get(tenant.as_str()).pop() {
             let rented = count_of(cache, tenant, instance_type);
             check_quota(&record, instance_type, rented, names.len())?;
         }
@@ -139,7 +141,7 @@ impl Operations {
 /// a different request has one of the names, or if only some of its own servers are left.
 fn find_already_created(
     cache: &SiteCache,
-    tenant: &str,
+    tenant: &TenantName,
     names: &[String],
     request: &CreateServersRequest,
 ) -> Result<Option<Vec<InstanceId>>, DetailedError> {

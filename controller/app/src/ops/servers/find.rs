@@ -25,18 +25,18 @@ use crate::ops::{
     caller::Caller,
     detailed_error::{DetailedError, invalid_field},
     error::OpError,
+    tenant_name::TenantFilter,
     tenants::capacity::rented_hosts,
 };
 
-/// Returns the one server with this id or name. `tenant` narrows the search unless it is empty.
+/// Returns the one server with this id or name, among those of `tenants` that the caller sees.
 pub(super) fn find_server(
     cache: &SiteCache,
     caller: &Caller,
-    tenant: &str,
+    tenants: &TenantFilter,
     id_or_name: &str,
 ) -> Result<Instance, DetailedError> {
-    let tenant = if tenant.is_empty() { None } else { Some(tenant) };
-    let hosts = rented_hosts(cache, caller, tenant);
+    let hosts = rented_hosts(cache, caller, tenants);
     let visible: Vec<&Instance> = hosts.iter().filter_map(|record| record.instance.as_ref()).collect();
 
     let mut matches = visible.clone();

@@ -34,6 +34,7 @@ use crate::ops::{
     error::OpError,
     instances::named_items::unknown,
     paging::{Page, PageSize, page_token_error},
+    tenant_name::{TenantFilter, TenantName},
     tenants::{accounts::check_known, capacity::rented_hosts},
 };
 
@@ -76,7 +77,9 @@ impl Operations {
             seconds @ ..=MAX_WAIT_SECONDS => seconds,
             _ => return Err(invalid_field("wait_seconds", format_args!("is more than {MAX_WAIT_SECONDS}"))),
         };
-        check_known(&*self.store.cached().await?, caller, &request.tenant)?;
+        if let Some(tenant) = TenantName::from_optional(&request.tenant) {
+            check_known(&*self.store.cached().await?, caller, &tenant)?;
+        }
 
         let deadline = Instant::now() + Duration::from_secs(wait_seconds.into());
         loop {
@@ -94,8 +97,7 @@ impl Operations {
         let cache = self.store.cached().await?;
         let page = Page::new("servers", &request.page_token, PAGE.of(request.page_size));
         let after: Option<SortKey> = page.after().map_err(|_| page_token_error())?;
-        let tenant = if request.tenant.is_empty() { None } else { Some(request.tenant.as_str()) };
-        let hosts = rented_hosts(&cache, caller, tenant);
+        let hosts = rented_hosts(&cache, caller, &TenantFilter::from_request(&request.tenant));
 
         let mut instances: Vec<&Instance> = hosts.iter().filter_map(|record| record.instance.as_ref()).collect();
         instances.retain(|instance| matches_name(instance, &request.name) && matches_label(instance, &request.label));
@@ -127,7 +129,7 @@ impl Operations {
     pub async fn server_detailed(&self, caller: &Caller, request: &ServerRef) -> Result<Server, DetailedError> {
         caller.require(Permission::ReadInstances)?;
         let cache = self.store.cached().await?;
-        let instance = find_server(&cache, caller, &request.tenant, &request.server)?;
+        let instance = find_server(&cache, caller, &TenantFilter::from_request(&request.tenant), &request.server)?;
         self.server_view(&cache, caller, &instance.host).ok_or_else(|| no_such_server(&request.server))
     }
 }

@@ -31,13 +31,14 @@ use crate::ops::{
     error::OpError,
     infiniband::has_ports_for,
     reason::Reason,
+    tenant_name::TenantName,
     tenants::capacity::is_vacant,
     vacancies::host_type,
 };
 
 /// Describes the hosts that a request needs.
 pub(super) struct Demand<'a> {
-    pub(super) tenant: &'a str,
+    pub(super) tenant: &'a TenantName,
     pub(super) count: usize,
     pub(super) instance_type: &'a str,
     /// What the hosts must share: `rack`, or the key of a label. It is empty if they can be anywhere.
@@ -59,7 +60,7 @@ impl Operations {
             for record in group {
                 tokio::task::consume_budget().await;
                 let has_ports = has_ports_for(&record, self.queries.switches(), demand.config);
-                if has_ports && self.is_free(cache, &record, demand.tenant) {
+                if has_ports && self.is_free(cache, &record, demand.tenant.as_str()) {
                     chosen.push(record.host.id.clone());
                 }
                 if chosen.len() == demand.count {

@@ -29,6 +29,7 @@ use crate::{
         error::OpError,
         instances::lookup::known_instance,
         reason::Reason,
+        tenant_name::TenantFilter,
     },
     status::power::Power,
 };
@@ -43,7 +44,7 @@ impl Operations {
     ) -> Result<Server, DetailedError> {
         caller.require(Permission::ManageInstances)?;
         let cache = self.store.cached().await?;
-        let id = find_server(&cache, caller, &request.tenant, &request.server)?.id;
+        let id = find_server(&cache, caller, &TenantFilter::from_request(&request.tenant), &request.server)?.id;
         let mut tx = self.begin(caller).await?;
         let now = Timestamp::now();
         let instance = known_instance(&mut tx, caller, id).await?;

@@ -38,7 +38,7 @@ use crate::ops::{
         allocate::MAX_BATCH_SIZE,
         named_items::{content_of, unknown},
     },
-    scope::candidate_names,
+    tenant_name::{ScopedName, TenantName},
     vacancies::host_type,
 };
 
@@ -115,13 +115,13 @@ pub(super) fn resolve_instance_type(cache: &SiteCache, name: &str) -> Result<Str
 pub(super) fn allocation_template(
     cache: &SiteCache,
     caller: &Caller,
-    tenant: &str,
+    tenant: &TenantName,
     instance_type: &str,
     request: &CreateServersRequest,
 ) -> Result<forge::InstanceAllocationRequest, DetailedError> {
     let labels = instance_labels(request)?;
     let config = forge::InstanceConfig {
-        tenant: Some(forge::TenantConfig { tenant_organization_id: tenant.to_owned(), ..Default::default() }),
+        tenant: Some(forge::TenantConfig { tenant_organization_id: tenant.to_string(), ..Default::default() }),
         network: Some(resolve_network(cache, caller, tenant, &request.vpc)?),
         network_security_group_id: resolve_security_group(cache, caller, tenant, &request.security_group)?,
         infiniband: resolve_partition(cache, tenant, &request.partition)?,
@@ -157,16 +157,16 @@ fn instance_labels(request: &CreateServersRequest) -> Result<Vec<forge::Label>, 
 fn resolve_network(
     cache: &SiteCache,
     caller: &Caller,
-    tenant: &str,
+    tenant: &TenantName,
     vpc_name: &str,
 ) -> Result<forge::InstanceNetworkConfig, DetailedError> {
     let networks = cache.networks();
-    let own_vpcs: Vec<&Vpc> = networks.vpcs().filter(|vpc| vpc.tenant == tenant).collect();
+    let own_vpcs: Vec<&Vpc> = networks.vpcs().filter(|vpc| tenant.is(&vpc.tenant)).collect();
     let found = if vpc_name.is_empty() && own_vpcs.len() == 1 {
         own_vpcs.first().copied()
     } else {
-        let candidates = candidate_names(vpc_name, tenant);
-        candidates.iter().filter_map(|stored| networks.find_vpc(stored)).find(|vpc| vpc.tenant == tenant)
+        let candidates = ScopedName { name: vpc_name, tenant }.candidates();
+        candidates.iter().filter_map(|stored| networks.find_vpc(stored)).find(|vpc| tenant.is(&vpc.tenant))
     };
     let Some(vpc) = found else {
         return Err(unknown("vpc", "VPC", vpc_name, own_vpcs.iter().map(|vpc| caller.shown(&vpc.name))));
@@ -184,33 +184,34 @@ fn resolve_network(
 pub(super) fn resolve_security_group(
     cache: &SiteCache,
     caller: &Caller,
-    tenant: &str,
+    tenant: &TenantName,
     name: &str,
 ) -> Result<Option<String>, DetailedError> {
     if name.is_empty() {
         return Ok(None);
     }
     let networks = cache.networks();
-    for stored in candidate_names(name, tenant) {
-        if networks.group(&stored).is_some_and(|group| group.tenant == tenant) {
+    let scoped = ScopedName { name, tenant };
+    for stored in scoped.candidates() {
+        if networks.group(&stored).is_some_and(|group| tenant.is(&group.tenant)) {
             return Ok(Some(stored));
         }
     }
-    let own_groups = networks.groups().filter(|group| group.tenant == tenant);
+    let own_groups = networks.groups().filter(|group| tenant.is(&group.tenant));
     Err(unknown("security_group", "security group", name, own_groups.map(|group| caller.shown(&group.name))))
 }
 
 /// Returns a config that puts all cabled ports into a tenant's partition, or `None` for an empty name.
 pub(super) fn resolve_partition(
     cache: &SiteCache,
-    tenant: &str,
+    tenant: &TenantName,
     name: &str,
 ) -> Result<Option<forge::InstanceInfinibandConfig>, DetailedError> {
     if name.is_empty() {
         return Ok(None);
     }
     let mut usable = cache.partitions.all();
-    usable.retain(|partition| partition.tenant == tenant && !partition.is_terminating);
+    usable.retain(|partition| tenant.is(&partition.tenant) && !partition.is_terminating);
     let Some(partition) = usable.iter().find(|partition| partition.metadata.name == name) else {
         let known = usable.iter().map(|partition| partition.metadata.name.as_str());
         return Err(unknown("partition", "partition", name, known));
@@ -222,7 +223,7 @@ pub(super) fn resolve_partition(
 /// Returns the image, the keys and the user data of a request, or `None` if it has none of them.
 fn resolve_operating_system(
     cache: &SiteCache,
-    tenant: &str,
+    tenant: &TenantName,
     request: &CreateServersRequest,
 ) -> Result<Option<forge::InstanceOperatingSystemConfig>, DetailedError> {
     let mut os = forge::InstanceOperatingSystemConfig::default();

@@ -17,6 +17,7 @@ use crate::ops::{
     fields::{check_name, check_version_of_change, required_text},
     paging::{Page, page_token_error},
     reason::Reason,
+    tenant_name::{ScopedName, TenantName},
 };
 
 /// Limit for the blocks of a tenant, and for the types in its quota.
@@ -31,7 +32,7 @@ impl Operations {
     ) -> Result<tenants::Tenant, DetailedError> {
         caller.require(Permission::Operate)?;
         check_name("name", &request.name)?;
-        if request.name.trim() != request.name || request.name.contains('@') {
+        if request.name.trim() != request.name || request.name.contains(ScopedName::SEPARATOR) {
             return Err(invalid_field("name", "must have no `@`, and no space at an end"));
         }
         let (site, mut tenant) = (self.store.cached().await?, Tenant::new(request.name, Timestamp::now()));
@@ -195,17 +196,17 @@ pub(in crate::ops) fn check_quota(
 pub(in crate::ops) async fn check_blocks(
     tx: &mut Tx,
     caller: &Caller,
-    tenant: &str,
+    tenant: &TenantName,
     prefixes: &[IpNet],
 ) -> Result<(), DetailedError> {
     if caller.tenant().is_some() {
-        let blocks = stored_tenant(tx, tenant).await?.blocks;
+        let blocks = stored_tenant(tx, tenant.as_str()).await?.blocks;
         let outside = prefixes.iter().find(|prefix| !blocks.iter().any(|block| block.contains(*prefix)));
         return outside
             .map_or(Ok(()), |it| Err(invalid_field("prefixes", format!("{it} is outside the tenant's blocks"))));
     }
     let mut others = tx.tenants().await?;
-    others.retain(|other| other.name != tenant);
+    others.retain(|other| !tenant.is(&other.name));
     prefixes.iter().try_for_each(|prefix| check_in_no_block("prefixes", prefix, &others))
 }
 
@@ -227,9 +228,9 @@ pub(in crate::ops) async fn stored_tenant(tx: &mut Tx, name: &str) -> Result<Ten
 }
 
 /// Refuses a name in a request that is no tenant's. For a caller that is bound to a tenant, others have nothing anyway.
-pub(in crate::ops) fn check_known(site: &SiteCache, caller: &Caller, name: &str) -> Result<(), OpError> {
-    let is_unknown = !name.is_empty() && caller.tenant().is_none() && site.tenants.get(name).is_empty();
-    if is_unknown { Err(missing(name).because(Reason::UnknownTenant)) } else { Ok(()) }
+pub(in crate::ops) fn check_known(site: &SiteCache, caller: &Caller, name: &TenantName) -> Result<(), OpError> {
+    let is_unknown = caller.tenant().is_none() && site.tenants.get(name.as_str()).is_empty();
+    if is_unknown { Err(missing(name.as_str()).because(Reason::UnknownTenant)) } else { Ok(()) }
 }
 
 fn missing(name: &str) -> OpError {
@@ -304,7 +305,7 @@ async fn edit_tenant(
 
 /// Something that keeps a tenant from being deleted.
 fn belonging(site: &SiteCache, name: &str) -> Option<String> {
-    let (hosts, tokens) = (hosts_of(site, name), site.api_tokens.all());
+    let (hosts, tokens) = (hosts_of(site, &TenantName::new(name)), site.api_tokens.all());
     let (partitions, services, networks) = (site.partitions.all(), site.services.all(), site.networks());
     let instances = hosts.iter().filter_map(|host| host.instance.as_ref()).map(|one| format!("instance {}", one.id));
     let vpcs = networks.vpcs().filter(|one| one.tenant == name).map(|one| format!("VPC `{}`", one.name));
@@ -323,7 +324,7 @@ fn describe(tenant: &Tenant) -> String {
 }
 
 fn view(site: &SiteCache, tenant: &Tenant) -> tenants::Tenant {
-    let (records, mut hosts) = (hosts_of(site, &tenant.name), HashMap::new());
+    let (records, mut hosts) = (hosts_of(site, &TenantName::new(&tenant.name)), HashMap::new());
     for instance in records.iter().filter_map(|record| record.instance.as_ref()) {
         *hosts.entry(type_of(instance).to_owned()).or_default() += 1;
     }

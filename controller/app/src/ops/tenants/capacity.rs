@@ -13,6 +13,7 @@ use crate::{
         caller::{Caller, Permission},
         context::Operations,
         detailed_error::DetailedError,
+        tenant_name::{TenantFilter, TenantName},
         vacancies::Vacancies,
     },
     rule_packs::{Availability, Blocker},
@@ -33,14 +34,19 @@ impl Operations {
         tenant: &str,
     ) -> Result<Vec<InstanceType>, DetailedError> {
         caller.require(Permission::ReadBelongings)?;
-        let (name, site) = (caller.tenant_for("tenant", tenant)?, self.store.cached().await?);
+        let name = caller.tenant_for("tenant", tenant)?;
+        let site = self.store.cached().await?;
+        // The rules get an empty name if the request is for no tenant in particular.
+        let name_for_rules = name.as_ref().map_or("", TenantName::as_str);
         let mut counted = self.vacancies(&site).await;
         for record in std::mem::take(&mut counted.restricted).iter().filter_map(|host| site.host(host)) {
             tokio::task::consume_budget().await;
-            counted.add(&record, self.is_free(&site, &record, &name));
+            counted.add(&record, self.is_free(&site, &record, name_for_rules));
         }
         let mut types = counted.into_types();
-        if let Some(tenant) = site.tenants.get(&name).pop() {
+        if let Some(name) = name
+            && let Some(tenant) = site.tenants.get(name.as_str()).pop()
+        {
             for one in &mut types {
                 let has = u32::try_from(count_of(&site, &name, &one.name)).unwrap_or(u32::MAX);
                 one.quota_left = tenant.limit(&one.name).map(|limit| limit.saturating_sub(has));
@@ -91,23 +97,23 @@ pub(in crate::ops) fn type_of(instance: &Instance) -> &str {
 }
 
 /// The hosts of a tenant's instances, in any order.
-pub(in crate::ops) fn hosts_of(site: &SiteCache, tenant: &str) -> Vec<Arc<HostRecord>> {
-    let mut hosts = site.hosts_using(Used::Tenant(tenant));
-    hosts.retain(|record| record.instance.as_ref().is_some_and(|instance| instance.tenant == tenant));
+pub(in crate::ops) fn hosts_of(site: &SiteCache, tenant: &TenantName) -> Vec<Arc<HostRecord>> {
+    let mut hosts = site.hosts_using(Used::Tenant(tenant.as_str()));
+    hosts.retain(|record| record.instance.as_ref().is_some_and(|instance| tenant.is(&instance.tenant)));
     hosts
 }
 
 /// The hosts of the instances that a caller sees, or only those of a tenant, in any order.
-pub(in crate::ops) fn rented_hosts(site: &SiteCache, caller: &Caller, tenant: Option<&str>) -> Vec<Arc<HostRecord>> {
-    match tenant.or(caller.tenant()) {
-        Some(tenant) if caller.sees(tenant) => hosts_of(site, tenant),
-        Some(_) => Vec::new(),
-        None => site.all().into_iter().filter(|record| record.instance.is_some()).collect(),
+pub(in crate::ops) fn rented_hosts(site: &SiteCache, caller: &Caller, asked: &TenantFilter) -> Vec<Arc<HostRecord>> {
+    match caller.narrow(asked) {
+        None => Vec::new(),
+        Some(TenantFilter::Only(tenant)) => hosts_of(site, &tenant),
+        Some(TenantFilter::All) => site.all().into_iter().filter(|record| record.instance.is_some()).collect(),
     }
 }
 
 /// How many hosts of a type a tenant has, including those that it is releasing.
-pub(in crate::ops) fn count_of(site: &SiteCache, tenant: &str, instance_type: &str) -> usize {
+pub(in crate::ops) fn count_of(site: &SiteCache, tenant: &TenantName, instance_type: &str) -> usize {
     let hosts = hosts_of(site, tenant);
     hosts.iter().filter_map(|record| record.instance.as_ref()).filter(|one| type_of(one) == instance_type).count()
 }

@@ -11,6 +11,7 @@ use crate::ops::{
     detailed_error::{DetailedError, invalid_field},
     fields::short_text,
     paging::{Page, PageSize, page_token_error},
+    tenant_name::TenantFilter,
 };
 
 const PAGE: PageSize = PageSize { default: 1_000, max: 1_000 };
@@ -23,7 +24,8 @@ impl Operations {
         request: &ListUsageRequest,
     ) -> Result<UsageRecords, DetailedError> {
         caller.require(Permission::ReadBelongings)?;
-        let tenant = short_text("tenant", &caller.tenant_for("tenant", &request.tenant)?)?;
+        let filter = caller.tenant_for("tenant", &request.tenant)?.map_or(TenantFilter::All, TenantFilter::Only);
+        short_text("tenant", filter.as_query())?;
         let (from, to, now) =
             (time("from", &request.from)?.unwrap_or_default(), time("to", &request.to)?, Timestamp::now());
         if to.is_some_and(|to| to <= from) {
@@ -38,7 +40,7 @@ impl Operations {
             after = after.max(Some((since.before(std::time::Duration::from_micros(1)), InstanceId::at(since))));
         }
         // Memory first: an instance that ends meanwhile is then found twice, instead of not at all.
-        let hosts = rented_hosts(&site, caller, Some(tenant.as_str()).filter(|tenant| !tenant.is_empty()));
+        let hosts = rented_hosts(&site, caller, &filter);
         let mut present = Vec::from_iter(hosts.iter().filter_map(|host| Some((host, host.instance.as_ref()?))));
         present.retain(|(_, one)| {
             Some((one.created_at, one.id)) > after
@@ -50,11 +52,14 @@ impl Operations {
         let present = Vec::from_iter(
             present.map(|(host, one)| Usage::of(one, HardwareSummary::gpus_of(host).unwrap_or_default())),
         );
-        let mut all = self.store.read_for_list().await?.ended_usage(&tenant, (from, to), after, page.rows()).await?;
+        let mut all =
+            self.store.read_for_list().await?.ended_usage(filter.as_query(), (from, to), after, page.rows()).await?;
         all.extend(present);
         // A deleted tenant keeps its usage.
-        if all.is_empty() {
-            check_known(&site, caller, &tenant)?;
+        if all.is_empty()
+            && let TenantFilter::Only(tenant) = &filter
+        {
+            check_known(&site, caller, tenant)?;
         }
         all.sort_by_key(|one| (one.created_at, one.id));
         all.dedup_by_key(|one| (one.created_at, one.id));
