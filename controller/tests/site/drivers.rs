@@ -19,7 +19,7 @@ use store::{Store, WaitPolicy};
 use tokio::sync::Notify;
 use tonic::Request;
 
-use crate::support::{config, eventually, rule_settings, start};
+use crate::support::{config, config_of, eventually, rule_settings, start};
 
 const OFTEN: Schedule = Schedule::every(Duration::from_millis(1));
 
@@ -200,5 +200,20 @@ async fn sitectl_the_page_and_the_metrics_show_a_failing_driver_until_it_works()
     eventually("it to work again", async || metric("task_overdue_seconds").await == 0).await;
     let line = firmware().await;
     assert!(!line.contains("failing") && line.contains("is not used"), "the last error stays: {line}");
+    daemon.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_daemon_starts_the_drivers_that_its_settings_turn_on() {
+    let dir = testbed::test_dir();
+    let mut config = config_of(dir.path(), 0, "");
+    config.consoles.enabled = true;
+    config.sensors.enabled = true;
+    config.firmware_updates.check = true;
+    let daemon = start(dir.path(), config).await;
+    let listed = daemon.operators().await.list_drivers(site::ListDriversRequest::default()).await.unwrap().into_inner();
+    for name in ["consoles", "sensors", "updates"] {
+        assert!(listed.drivers.iter().any(|driver| driver.name == name), "no `{name}` in {listed:?}");
+    }
     daemon.stop().await;
 }
