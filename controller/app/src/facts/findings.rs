@@ -95,11 +95,10 @@ pub(crate) enum FindingFault {
 /// # Errors
 /// If there is no such fact, observers cannot report it, or the text is not a value of its type.
 pub(crate) fn finding_of(name: &str, text: &str, at: Timestamp) -> Result<Finding, FindingFault> {
-    let short = |text: &str| text.chars().take(80).collect::<String>();
     let fact = fact_dictionary()
         .into_iter()
         .find(|fact| name.split_once('.').is_some_and(|(area, rest)| fact.area == area && fact.name == rest));
-    let fact = fact.ok_or_else(|| FindingFault::Unknown { name: short(name) })?;
+    let fact = fact.ok_or_else(|| FindingFault::Unknown { name: types::excerpt(name) })?;
     // Those of the discovery image follow from its events.
     if fact.derived || fact.supplier.is_own() || fact.supplier == Supplier::DiscoveryImage {
         return Err(FindingFault::Own { name: name.to_owned(), supplier: fact.supplier });
@@ -111,7 +110,8 @@ pub(crate) fn finding_of(name: &str, text: &str, at: Timestamp) -> Result<Findin
         FactType::Word(words) => words.contains(&text).then(|| Value::from(text)),
         FactType::Texts => Some(text.split(',').filter(|part| !part.is_empty()).collect::<Vec<_>>().into()),
     };
-    let wrong = || FindingFault::Type { name: name.to_owned(), expected: fact.kind.to_string(), value: short(text) };
+    let wrong =
+        || FindingFault::Type { name: name.to_owned(), expected: fact.kind.to_string(), value: types::excerpt(text) };
     Ok(Finding { name: name.to_owned(), value: value.ok_or_else(wrong)?, at })
 }
 
