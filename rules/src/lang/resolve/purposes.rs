@@ -59,12 +59,14 @@ impl Resolver<'_> {
             return;
         }
         let kind = purpose.kind().name();
+        let after_rename = format!("name the {kind} that has the purpose `{}` now, or remove the name", purpose.name());
         let hint = if is_known(&format!("{pattern}/*")) {
             format!("write `{pattern}/*` for all states of the group")
+        } else if purpose.is_default_of(pattern) {
+            // A default is no misspelling: the pack has renamed it, and a similar name would be a wrong guess.
+            after_rename
         } else {
-            did_you_mean(pattern, known.keys().map(|name| &**name), || {
-                format!("name the {kind} that has the purpose `{}` now, or remove the name", purpose.name())
-            })
+            did_you_mean(pattern, known.keys().map(|name| &**name), || after_rename)
         };
         self.diagnostics.error(check, place, format!("unknown {kind} `{pattern}`"), hint);
     }
