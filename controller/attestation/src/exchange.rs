@@ -1,8 +1,8 @@
 //! The controller first challenges a TPM's keys, and then judges the quote that answers the challenge.
 //!
 //! Each challenge has a new random secret, and the quote must carry the secret's SHA-256 as its extra data. A recorded
-//! quote therefore cannot be replayed. The controller stores only the SHA-256 of that extra data, so a reader of the
-//! database cannot answer a challenge either.
+//! quote therefore answers no other challenge. The caller must remove a challenge once it is answered. The controller
+//! stores only the SHA-256 of that extra data, so a reader of the database cannot answer a challenge either.
 
 use proto::hardware::{TpmChallenge, TpmKeys, TpmQuote};
 use serde::{Deserialize, Serialize};

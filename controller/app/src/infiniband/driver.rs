@@ -362,7 +362,8 @@ impl Infiniband {
     }
 }
 
-/// Returns the state of the whole fabric. While the agent cannot read the fabric, the stored openings stay.
+/// Returns the state of the whole fabric. While the agent cannot read the fabric, the stored openings stay. An
+/// *opening* is a way in which the fabric fails to isolate tenants.
 fn fabric_state(hosts: &[ExaminedHost], report: Option<&FabricStatus>, silent_since: Timestamp) -> FabricState {
     // A host that has just reported its first ports has an empty copy, which must not hide a known opening.
     let mut stored_copies = hosts.iter().map(|host| &host.stored.fabric);

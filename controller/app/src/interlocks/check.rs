@@ -1,7 +1,8 @@
 //! Asks the interlocks whether one intent may be carried out.
 //!
-//! **Invariant.** An intent that reaches a machine or ends an instance is permitted only if no interlock objects. An
-//! [`OperatorPass`] lifts `tenant` and `budget`, and no other interlock.
+//! **Invariant.** An intent that reaches a machine or ends an instance is permitted only if no interlock objects, unless
+//! it is a deletion that an operator has forced. An [`OperatorPass`] lifts `tenant` and `budget`. For the other
+//! interlocks, `sitectl interlock pass` changes the record that they judge.
 //!
 //! **The failure that this prevents.** Wrong rules, an outdated database or a wrong BMC address would otherwise erase
 //! or restart hosts that tenants use, or hand one tenant's data to the next.
@@ -80,7 +81,8 @@ struct ControllerStart {
 }
 
 impl Circumstances {
-    /// Returns a host's circumstances. Of the snapshot it uses only facts that Rust establishes and no rule can set.
+    /// Returns a host's circumstances. The pack contributes its states for `in_use`, and whether it has `boots` lines.
+    /// Rust establishes the other facts, and no rule can set them.
     pub(crate) fn for_host(store: &Store, rules: &RuleSet, snapshot: &Snapshot) -> Self {
         let Snapshot { host, instance, site, .. } = snapshot;
         Self {
@@ -200,7 +202,7 @@ fn hands_over_unwiped(record: &HostRecord, intent: &Intent, circumstances: &Circ
 
 /// True if the intent interrupts a tenant, and neither a request nor a running installation explains that.
 fn interrupts_unasked(record: &HostRecord, intent: &Intent, circumstances: &Circumstances) -> bool {
-    if intent.effect != Effect::Interrupts || !intent.counts {
+    if intent.effect != Effect::Interrupts || !intent.counts_against_budget {
         return false;
     }
     if is_interruption_loop(record, intent, circumstances.now) {
@@ -229,7 +231,7 @@ fn has_unused_request(record: &HostRecord, intent: &Intent) -> bool {
     let power_operation = instance_request(record, RequestKind::Maintenance).filter(|request| request.is_approved());
     restart.into_iter().chain(power_operation).any(|request| {
         let interruptions: Vec<_> = intent.done_since(record, request.at).collect();
-        interruptions.len() <= MAX_OVERTAKING && !interruptions.iter().any(|line| intent.is_like(line))
+        interruptions.len() <= MAX_OVERTAKING && !interruptions.iter().any(|line| intent.has_same_action_and_step(line))
     })
 }
 

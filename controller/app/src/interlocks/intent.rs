@@ -63,7 +63,7 @@ pub(crate) struct Intent {
     /// The machines whose BMCs are called. The interlock `machine` checks their identity.
     pub(crate) bmcs: Vec<MachineId>,
     /// False if the intent is exempt from the budget of interruptions.
-    pub(crate) counts: bool,
+    pub(crate) counts_against_budget: bool,
     /// The part of the decision that the intent belongs to, as the journal names it.
     step: String,
 }
@@ -85,8 +85,8 @@ impl Intent {
             Kind::Service if effect != Effect::Changes => act::machines(record, action),
             Kind::Service | Kind::Rows(_) | Kind::Nothing => Vec::new(),
         };
-        let counts = step.is_move() || !repeats_restart(record, spec.name, &bmcs, now);
-        Self { name: spec.name, effect, bmcs, counts, step: step.to_string() }
+        let counts_against_budget = step.is_move() || !repeats_restart(record, spec.name, &bmcs, now);
+        Self { name: spec.name, effect, bmcs, counts_against_budget, step: step.to_string() }
     }
 
     /// Describes a work order that a service takes. The order was counted against the budget when it was offered.
@@ -119,7 +119,7 @@ impl Intent {
     }
 
     fn new(name: &'static str, effect: Effect) -> Self {
-        Self { name, effect, bmcs: Vec::new(), counts: false, step: String::new() }
+        Self { name, effect, bmcs: Vec::new(), counts_against_budget: false, step: String::new() }
     }
 
     /// Returns the journal's lines in which this action was done since `at`. If the intent is an interruption, the lines
@@ -141,7 +141,7 @@ impl Intent {
     }
 
     /// True if a journal line is of the same action in the same kind of decision.
-    pub(super) fn is_like(&self, line: &fleet::Action) -> bool {
+    pub(super) fn has_same_action_and_step(&self, line: &fleet::Action) -> bool {
         line.name == self.name && JournalEntry::of(line).step == self.step
     }
 }

@@ -1,7 +1,7 @@
 //! Decides whether a tenant uses a host, and what requests have agreed to.
 //!
-//! **Invariant.** Once a tenant has begun to use a host, the host counts as that tenant's until the instance is
-//! released, in whatever state the rules put it.
+//! **Invariant.** Once a tenant has begun to use a host, the host counts as that tenant's until the instance's release
+//! is requested, in whatever state the rules put it.
 //!
 //! **The failure that this prevents.** If the interlocks judged by the host's state, a wrong rule could move the host
 //! to another state first and erase it there. If they judged by open requests alone, they would stop a requested update
@@ -185,7 +185,8 @@ fn is_shown_in_use(record: &HostRecord, rules: &RuleSet, snapshot: &Snapshot) ->
             || matches!(rules.tenant_sees(snapshot).0, TenantState::Ready | TenantState::Repairing))
 }
 
-/// Returns the most that an open request agrees to.
+/// Returns the most that an open request agrees to. An approved update counts even if it was requested before the
+/// instance existed.
 fn consent_of_open_requests(record: &HostRecord) -> Consent {
     let is_approved = |kind| record.request(kind).is_some_and(Request::is_approved);
 

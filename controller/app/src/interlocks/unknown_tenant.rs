@@ -10,7 +10,8 @@
 //! **Steps.** The first that applies decides.
 //!
 //! 1. A fenced DPU holds its host, even if an operator has vouched for the host.
-//! 2. A host that an operator has vouched for is trusted.
+//! 2. A host that an operator has vouched for with `sitectl interlock pass` is trusted. After a restore, a host
+//!    without DPUs has no other way.
 //! 3. A host that a restore has put in doubt waits for a report that is newer than the restore.
 //! 4. In a database that began empty, a host waits for its first report, until the site is declared new.
 

@@ -43,6 +43,7 @@ impl Caller {
     /// The match names every role, so that a new role does not compile until somebody has decided what it sees.
     fn visibility(&self) -> Visibility<'_> {
         match self.role() {
+            // `Anybody` calls a site without authentication, and `Tenant` is a service that acts for all tenants.
             Role::Anybody | Role::Operator | Role::Viewer | Role::Tenant => Visibility::AllTenants,
             Role::OfTenant(name) => Visibility::OwnTenant(name),
             // A DPU gets its own host's instance through `authorize_for`, and not by its tenant.
@@ -97,8 +98,9 @@ impl Caller {
         ScopedName::from_stored(stored, tenant).map_or(stored, |scoped| scoped.name)
     }
 
-    /// Returns the stored names that the caller can mean by `name`, in the order in which to try them. What is found
-    /// under them can be another tenant's, so the operation still has to ask [`Caller::sees`].
+    /// Returns the stored names that the caller can mean by `name`, in the order in which to try them: the plain name
+    /// comes before `NAME@TENANT`. What is found under them can be another tenant's, so the operation still has to ask
+    /// [`Caller::sees`].
     pub(super) fn candidate_names(&self, name: &str) -> Vec<String> {
         match &self.tenant_name() {
             Some(tenant) => ScopedName { name, tenant }.candidates().into(),
@@ -106,7 +108,8 @@ impl Caller {
         }
     }
 
-    /// Checks the name of a new VPC or security group, and returns the name under which to store it.
+    /// Checks the name of a new VPC or security group, and returns the name under which to store it. An unbound
+    /// caller's name is stored as given, even if it ends in another tenant's `@TENANT`.
     pub(super) fn name_to_store(&self, name: &str) -> Result<String, DetailedError> {
         check_name("name", name)?;
         let Some(tenant) = &self.tenant_name() else { return Ok(name.to_owned()) };

@@ -232,7 +232,7 @@ impl Worker {
         if intents.iter().any(|intent| intent.effect == Effect::Interrupts)
             && interlocking::is_exempt(context, rules, snapshot)
         {
-            intents.iter_mut().for_each(|intent| intent.counts = false);
+            intents.iter_mut().for_each(|intent| intent.counts_against_budget = false);
         }
         Ok(interlocking::permit_all(context, permit, record, &intents, &circumstances).await?.err())
     }

@@ -65,7 +65,7 @@ impl Rollouts {
     /// Fails if the database does. The next call goes on from what was committed.
     pub async fn advance(&self) -> Result<(), StoreError> {
         let is_idle = self.fleet.view().is_none_or(|view| view.target.is_none());
-        if is_idle && !self.fleet.may_be_stale.load(Ordering::Relaxed) {
+        if is_idle && !self.fleet.is_last_commit_uncertain.load(Ordering::Relaxed) {
             return Ok(());
         }
         match self.lock().await {
@@ -264,6 +264,7 @@ impl Rollouts {
         let now = Timestamp::now();
         for record in hosts {
             let Some(version) = raise_network_version(tx, record, now).await? else { continue };
+            // An unreadable mark stays until it is repaired. Its host gets the target when that becomes active.
             if Reached::is_unreadable(record) {
                 continue;
             }

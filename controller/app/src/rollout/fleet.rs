@@ -54,7 +54,7 @@ pub(crate) struct Fleet {
     /// Whoever changes the stored state of a running site holds this lock.
     pub(super) change_lock: tokio::sync::Mutex<()>,
     /// The outcome of the last commit is unknown, so the database may be ahead of `view`.
-    pub(super) may_be_stale: AtomicBool,
+    pub(super) is_last_commit_uncertain: AtomicBool,
     watch: Mutex<Watch>,
 }
 

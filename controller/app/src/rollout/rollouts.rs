@@ -103,7 +103,7 @@ impl Rollouts {
         let Some(mut view) = self.fleet.view() else {
             return refused("the site has no network settings: start it with a site file that has `network`");
         };
-        if self.fleet.may_be_stale.load(Ordering::Relaxed) {
+        if self.fleet.is_last_commit_uncertain.load(Ordering::Relaxed) {
             if let Some(loaded) = self.load(&view.active.network).await? {
                 view = Arc::new(loaded.view);
             }
@@ -135,7 +135,7 @@ impl Rollouts {
     /// Adds the state of `view` to the transaction, commits, and then publishes `view` in memory.
     pub(super) async fn commit(&self, mut tx: Change<'_>, view: &FleetView) -> Result<(), StoreError> {
         view.state.write(&mut tx).await?;
-        self.fleet.may_be_stale.store(true, Ordering::Relaxed);
+        self.fleet.is_last_commit_uncertain.store(true, Ordering::Relaxed);
         tx.commit().await?;
         self.publish(Arc::new(view.clone()));
         Ok(())
@@ -143,7 +143,7 @@ impl Rollouts {
 
     fn publish(&self, view: Arc<FleetView>) {
         self.fleet.view.store(Some(view));
-        self.fleet.may_be_stale.store(false, Ordering::Relaxed);
+        self.fleet.is_last_commit_uncertain.store(false, Ordering::Relaxed);
     }
 
     /// Commits a new phase of the rollout. The audit event begins with `verb`, and the status shows `reason`.

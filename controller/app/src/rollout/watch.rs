@@ -8,6 +8,9 @@
 //!    when the setting `patience_secs` has run out.
 //! 3. The resulting [`Tally`] says whether the rollout must go back, and whether the stage is over.
 //!
+//! Each change between good and not good restarts a DPU's clock, so a DPU that keeps changing holds its stage. A failed
+//! build of the agent counts against the target even if it failed before the rollout.
+//!
 //! The clocks are only in memory. After a restart of the controller, each DPU has its whole patience and soaks again.
 
 use std::{

@@ -160,7 +160,7 @@ impl Port {
 
     /// Records a reading, unless the reading is of another version.
     ///
-    /// A surplus key is cleared in two cases only: the tables of an active port lack it, or both the host and the
+    /// A reading clears a surplus key in two cases only: the tables of an active port lack it, or both the host and the
     /// fabric have lost the port.
     pub fn take(&mut self, reading: &PortReading, pool: KeyPool) {
         if reading.version != self.version {
@@ -225,7 +225,8 @@ impl KeyTables {
     /// Returns true if the tables have `wanted_key` as a full member, and no other key of the pool.
     ///
     /// An open default partition and the table of a switch that does not enforce are ignored here. They are faults of
-    /// the fabric, which [`Self::openings`] reports and a site can waive.
+    /// the fabric, which [`Self::openings`] reports and a site can waive. A stale key in that switch's table still
+    /// counts as surplus, and holds the host despite a waiver.
     fn confirm(&self, wanted_key: Option<PKey>, pool: KeyPool) -> bool {
         let is_as_wanted = |table: &[u16]| {
             let mut entries = table.to_vec();

@@ -2,7 +2,8 @@
 //!
 //! # Invariant
 //!
-//! A request creates all its servers or none. While they exist, the same request returns them and creates no more.
+//! A request creates all its servers or none. The same request returns them while none is released. It is refused if
+//! some are released, and creates new ones if all are.
 //!
 //! # The failure that it prevents
 //!
@@ -45,7 +46,7 @@ use crate::{
         reason::Reason,
         tenant_name::TenantName,
         tenants::{
-            accounts::{check_known, check_quota},
+            accounts::{check_quota, check_tenant_exists},
             capacity::{count_of, hosts_of},
         },
     },
@@ -66,11 +67,12 @@ impl Operations {
             caller.tenant_for("tenant", &request.tenant)?.ok_or_else(|| invalid_field("tenant", "is missing"))?;
         required_text("tenant", tenant.as_str())?;
         let names = server_names(request)?;
+        // `same` is `rack` or the key of a label, in which all chosen hosts must agree.
         short_text("same", &request.same)?;
 
         let placing = self.placing.lock().await;
         let cache = self.store.cached().await?;
-        check_known(&cache, caller, &tenant)?;
+        check_tenant_exists(&cache, caller, &tenant)?;
         let ids = match find_already_created(&cache, &tenant, &names, request)? {
             Some(ids) => ids,
             None => Box::pin(self.allocate_servers(&cache, caller, &tenant, &names, request)).await?,

@@ -35,7 +35,7 @@ use crate::ops::{
     instances::named_items::unknown,
     paging::{Page, PageSize, page_token_error},
     tenant_name::{TenantFilter, TenantName},
-    tenants::{accounts::check_known, capacity::rented_hosts},
+    tenants::{accounts::check_tenant_exists, capacity::rented_hosts},
 };
 
 const PAGE: PageSize = PageSize { default: 1_000, max: 1_000 };
@@ -78,7 +78,7 @@ impl Operations {
             _ => return Err(invalid_field("wait_seconds", format_args!("is more than {MAX_WAIT_SECONDS}"))),
         };
         if let Some(tenant) = TenantName::from_optional(&request.tenant) {
-            check_known(&*self.store.cached().await?, caller, &tenant)?;
+            check_tenant_exists(&*self.store.cached().await?, caller, &tenant)?;
         }
 
         let deadline = Instant::now() + Duration::from_secs(wait_seconds.into());

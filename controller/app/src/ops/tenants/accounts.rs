@@ -228,7 +228,7 @@ pub(in crate::ops) async fn stored_tenant(tx: &mut Tx, name: &str) -> Result<Ten
 }
 
 /// Refuses a name in a request that is no tenant's. For a caller that is bound to a tenant, others have nothing anyway.
-pub(in crate::ops) fn check_known(site: &SiteCache, caller: &Caller, name: &TenantName) -> Result<(), OpError> {
+pub(in crate::ops) fn check_tenant_exists(site: &SiteCache, caller: &Caller, name: &TenantName) -> Result<(), OpError> {
     let is_unknown = caller.tenant().is_none() && site.tenants.get(name.as_str()).is_empty();
     if is_unknown { Err(missing(name.as_str()).because(Reason::UnknownTenant)) } else { Ok(()) }
 }

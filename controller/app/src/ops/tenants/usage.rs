@@ -4,7 +4,7 @@ use fleet::{InstanceId, Usage, hardware::HardwareSummary};
 use proto::tenants::{ListUsageRequest, UsageRecord, UsageRecords};
 use types::Timestamp;
 
-use super::{accounts::check_known, capacity::rented_hosts};
+use super::{accounts::check_tenant_exists, capacity::rented_hosts};
 use crate::ops::{
     caller::{Caller, Permission},
     context::Operations,
@@ -59,7 +59,7 @@ impl Operations {
         if all.is_empty()
             && let TenantFilter::Only(tenant) = &filter
         {
-            check_known(&site, caller, tenant)?;
+            check_tenant_exists(&site, caller, tenant)?;
         }
         all.sort_by_key(|one| (one.created_at, one.id));
         all.dedup_by_key(|one| (one.created_at, one.id));
