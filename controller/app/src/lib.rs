@@ -6,12 +6,17 @@
 //! drivers                 the list of all background work, and its runner
 //! database_upkeep         the drivers that write what calls have left for later
 //! management_dhcp         drives the DHCP server of BMCs and DPUs
+//! sensors                 reads the health of hosts' parts from their BMCs
+//! updates                 offers firmware updates to hosts
+//! consoles                opens and records serial consoles
 //! site                    the wiring of all this
 //! explore                 finds the BMCs of expected hosts, and pairs DPUs with their hosts
 //! ops                     the use cases, which every interface calls
 //! rollout                 what all DPUs share, and how a change of it reaches them
 //! reconcile               for each host: upkeep, decide, schedule
 //! rule_packs              the active rules, canaries, replays, and queries to them
+//! state_map               draws the states, with the hosts in each
+//! status                  what people are told about a host
 //! interlocks              what no rule can do to a tenant
 //! facts                   the snapshot that rules read, from records
 //! act                     actions: rows, BMCs, the journal
@@ -26,6 +31,7 @@
 //! firmware                the catalogue of versions, and their files
 //! network                 allocates addresses and numbers, changes VPCs and security groups
 //! findings                typed findings that several layers read
+//! input                   checks tenants' keys, checksums, certificates and user data
 //! driver                  what a driver is; each lives with its topic
 //! change                  the transaction in which operations, the inventory and rule packs commit
 //! ```

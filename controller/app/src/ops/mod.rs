@@ -9,8 +9,8 @@
 //!
 //! An operation whose clients are told the refused field returns a [`DetailedError`].
 //!
-//! To add one: declare its call with its permission in `proto/`, write the method in its topic's file here, and call it from the service's
-//! `handlers.rs` in the daemon. `quarantine` is a short example.
+//! To add one: declare its call with its permission in `proto/`, write the method in its topic's file here, and call it
+//! from the service's `handlers` in the daemon. `hosts::quarantine` is a short example.
 
 mod boot;
 mod caller;
