@@ -169,7 +169,7 @@ async fn the_forms_that_releases_have_stored_hold_no_host() {
         "vendor": "",
         "device": "ConnectX-7",
         "wanted": {"partition": "387ff0b3-9bc2-46ac-8f89-644ca28555fb", "pkey": "0x101"},
-        "version": 1798721119776780,
+        "version": 1_798_721_119_776_780_u64,
         "link": {"active": 0},
         "is_confirmed": true,
     });
