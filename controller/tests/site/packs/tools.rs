@@ -54,7 +54,11 @@ fn faults_are_data_for_programs() {
     assert_eq!(json(dir, "rules check -o json", 1)["faults"][0]["check"], "unreadable");
     write_pack(dir, "", "");
     assert_eq!(json(dir, "rules check -o json", 0)["faults"], json!([]));
-    assert_eq!(json(dir, "rules check -o sarif", 0)["runs"][0]["results"], json!([]));
+    // So small a pack has nothing for any purpose, which does not fail the check.
+    let sarif = json(dir, "rules check -o sarif", 0);
+    let results = sarif["runs"][0]["results"].as_array().unwrap();
+    assert_eq!(results.len(), rules::Purpose::all().count());
+    assert!(results.iter().all(|result| result["ruleId"] == "no-purpose" && result["level"] == "warning"), "{sarif}");
     write_pack(dir, r#""A").no_sla()"#, r#""A").sla(30)"#);
     let (message, hint) = ("the time `30` has no unit", "write `seconds(30)`, `minutes(30)` or `hours(30)`");
     let place = json!({ "file": "a.rhai", "line": 2, "column": 12 });
