@@ -3,6 +3,7 @@
 mod api_clients;
 mod dpu_installation;
 mod first_minute;
+mod released_program;
 
 use std::fs;
 
