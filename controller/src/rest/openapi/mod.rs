@@ -106,7 +106,7 @@ fn operation(binding: &Binding, schemas: &mut Schemas<'_>) -> Value {
         parameters.push(header(proto::IDEMPOTENCY_KEY, "A repeat with this text returns the same instance."));
     }
     if [Method::PUT, Method::PATCH].contains(&binding.method) && binding.version_field().is_some() {
-        parameters.push(header("if-match", "The version that was read. The request is refused at any other."));
+        parameters.push(header("if-match", "The version that was read. A change is refused at any other."));
     }
     let mut responses = json!({});
     responses[binding.success().as_str()] = success(binding, schemas);
