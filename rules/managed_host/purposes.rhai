@@ -43,7 +43,7 @@ purpose("planned_work", ["Maintenance", "HostUpdateInProgress"]);
 purpose("tenant_issue", "TenantReportedIssue");
 purpose("unclean_port", "IbCleanupPending");
 
-// Classifications.
+// Classifications. Agents and monitors report these names, so add your own beside them.
 purpose("out_of_service", "PreventAllocations");
 purpose("holds_host", "PreventHostStateChanges");
 purpose("no_paging", "SuppressExternalAlerting");

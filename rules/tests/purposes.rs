@@ -81,6 +81,8 @@ fn a_wrong_declaration_is_one_error() {
         (r#"purpose("free", [1]);"#, "takes a name or a list"),
         (r#"purpose("in_use", "Rented/Running");"#, "`in_use`, but not `assigned`"),
         (r#"purpose("phase_setup", "Ready");"#, "both purposes `free` and `phase_setup`"),
+        (r#"purpose("failed", "Ready");"#, "both purposes `free` and `failed`"),
+        (r#"classification("Hold"); purpose("holds_host", "Hold");"#, "lacks `PreventHostStateChanges`"),
         (too_many.as_str(), "more than 256 names"),
     ] {
         let files = [("rules.rhai".to_owned(), format!("{STATES}{lines}"))];
@@ -90,10 +92,19 @@ fn a_wrong_declaration_is_one_error() {
 }
 
 #[test]
+fn a_classification_beside_the_reported_one_is_raised_if_it_comes_first() {
+    let rules = with(
+        r#"classification("Hold"); classification("PreventHostStateChanges");
+        purpose("holds_host", ["Hold", "PreventHostStateChanges"]);"#,
+    );
+    assert_eq!(rules.purposes().name_to_raise(Purpose::HoldsHost), "Hold");
+}
+
+#[test]
 fn a_pack_keeps_its_own_function_named_purpose() {
     let rules =
-        with(r#"fn purpose(h) { h.instance.present } boots("disk", |h| purpose(h)); purpose("failed", "Ready");"#);
-    assert_eq!(rules.names_for(Purpose::Failed), ["Ready"]);
+        with(r#"fn purpose(h) { h.instance.present } boots("disk", |h| purpose(h)); purpose("deletion", "Ready");"#);
+    assert_eq!(rules.names_for(Purpose::Deletion), ["Ready"]);
 }
 
 #[test]

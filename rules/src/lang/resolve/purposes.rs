@@ -14,7 +14,7 @@ use crate::{
 
 /// A host in a state for one of these may have somebody's data. If the state were `free` too, a host that is added in it
 /// would skip its first wipe.
-const NEVER_FREE: [Purpose; 3] = [Purpose::Assigned, Purpose::PhaseSetup, Purpose::PhaseCleaning];
+const NEVER_FREE: [Purpose; 4] = [Purpose::Assigned, Purpose::Failed, Purpose::PhaseSetup, Purpose::PhaseCleaning];
 
 /// How many patterns one purpose can have. The controller compares a host's state with each.
 const MAX_PATTERNS: usize = 256;
@@ -43,6 +43,7 @@ impl Resolver<'_> {
         // A misspelt name would show as a contradiction, too.
         if self.diagnostics.0.len() == errors_before {
             self.check_contradictions(&purposes, declarations);
+            self.check_reported_classifications(&purposes, declarations);
         }
         purposes
     }
@@ -69,6 +70,20 @@ impl Resolver<'_> {
             did_you_mean(pattern, known.keys().map(|name| &**name), || after_rename)
         };
         self.diagnostics.error(check, place, format!("unknown {kind} `{pattern}`"), hint);
+    }
+
+    /// Reports a purpose whose classifications lack the default one. Agents and monitors go on reporting that name, so a
+    /// pack that has replaced it would let hosts past their alerts.
+    fn check_reported_classifications(&mut self, purposes: &Purposes, declarations: &Declarations) {
+        for purpose in Purpose::all().filter(|purpose| purpose.kind() == PurposeKind::Classification) {
+            let mut lines = declarations.purposes.iter().filter(|line| &*line.name == purpose.name());
+            let Some(line) = lines.find(|line| !line.value.is_empty()) else { continue };
+            for reported in purpose.defaults().iter().filter(|name| !purposes.includes(purpose, name)) {
+                let message = format!("purpose `{}` lacks `{reported}`, which agents and monitors report", line.name);
+                let hint = "keep that name here and in the gates, and add your own beside it";
+                self.diagnostics.error("purpose", &line.place, message, hint);
+            }
+        }
     }
 
     /// Reports purposes that contradict each other, at the last line that declares one of the two.
