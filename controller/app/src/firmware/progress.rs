@@ -6,7 +6,7 @@ use fleet::{
     Dpu, Finding, HostRecord,
     hardware::{Installed, Standing},
 };
-use rules::{Purpose, RuleSet, UpdatePhase, UploadStatus};
+use rules::{Purpose, RuleSet, StatePath, UpdatePhase, UploadStatus};
 
 const MAX_REACHED: usize = 16;
 
@@ -31,7 +31,7 @@ pub(crate) fn after_survey(standing: &mut Standing, installed: Vec<Installed>) {
 pub(crate) fn follow(standing: &mut Standing, record: &HostRecord, rules: &RuleSet) {
     let is_begun = |one: &&Installed| {
         let update = if one.of_dpu { Purpose::DpuUpdate } else { Purpose::HostUpdate };
-        rules.is_for(update, &record.life.state)
+        is_in_update(update, &record.life.state, rules)
     };
     let begun: Vec<_> = standing.outdated().filter(is_begun).map(Installed::update).collect();
     let has_failed = |found: Option<&Finding>, word: &str| {
@@ -46,6 +46,12 @@ pub(crate) fn follow(standing: &mut Standing, record: &HostRecord, rules: &RuleS
     if is_refused || rules.is_for(Purpose::FailedUpdate, &record.life.state) || record.life.failure.is_some() {
         standing.failed.extend(standing.tried.iter().cloned());
     }
+}
+
+/// True if the state has this purpose. The default group also counts within another group, so that a failure there stops
+/// other hosts' updates under a pack without purposes.
+fn is_in_update(update: Purpose, state: &StatePath, rules: &RuleSet) -> bool {
+    rules.is_for(update, state) || state.as_str().split('/').any(|group| update.is_default_of(group))
 }
 
 /// How far the site is with each update.
@@ -77,6 +83,16 @@ mod tests {
         (one.model, one.component, one.wanted, one.is_outdated) =
             ("m".into(), "uefi".into(), wanted.into(), is_outdated);
         vec![one]
+    }
+
+    #[test]
+    fn a_default_group_of_updates_counts_at_any_depth() {
+        let pack = r#"initial("End"); state("End").terminal().no_sla().wait("End");"#;
+        let rules =
+            rules::load_files([("a.rhai".to_owned(), pack.to_owned())], &rules::LoadOptions::default()).unwrap();
+        let state = StatePath::from("Assigned/HostReprovision/Upload");
+        assert!(is_in_update(Purpose::HostUpdate, &state, &rules));
+        assert!(!is_in_update(Purpose::DpuUpdate, &state, &rules));
     }
 
     #[test]

@@ -4,7 +4,7 @@ use std::{collections::BTreeSet, fs, path::Path, process::Command, time::Duratio
 
 use controller::Config;
 
-use crate::support::{PATIENCE, config, refused};
+use crate::support::{PATIENCE, config, refused, start};
 
 /// Exit code and output of `site-controller` with the configuration in a directory.
 fn controller(dir: &Path, arguments: &[&str]) -> (i32, String) {
@@ -22,6 +22,15 @@ fn edit(file: &Path, from: &str, to: &str) {
     let text = fs::read_to_string(file).unwrap();
     assert!(text.contains(from), "{from}");
     fs::write(file, text.replace(from, to)).unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_entry_of_a_known_host_may_name_a_state_that_the_rules_no_longer_have() {
+    let dir = testbed::test_dir();
+    start(dir.path(), config(dir.path(), "")).await.stop().await;
+    edit(&dir.path().join("site.yaml"), "initial_state: Ready", "initial_state: Former");
+    let (code, said) = controller(dir.path(), &["check-config"]);
+    assert_eq!(code, 0, "{said}");
 }
 
 #[test]
