@@ -111,6 +111,9 @@ pub const IDEMPOTENCY_KEY: &str = "idempotency-key";
 /// value.
 pub const ANY_HOST: &str = "any";
 
+/// The `action` of a `HeldHost` for which the rules do not run at all, because one of its findings cannot be read.
+pub const ALL_DECISIONS: &str = "decisions";
+
 /// Metadata of responses to operators and tenants: the id of the call in the controller's log and in the record of changes.
 /// A request can have it, too, with up to 64 letters, digits and `-`.
 #[cfg(feature = "messages")]

@@ -73,7 +73,13 @@ pub(crate) async fn run(
                 (request.host, request.action) = (explained.machine_id, held.action);
             }
             let held = controller.site.pass_interlock(request).await.map_err(failure)?.into_inner();
-            format.answer(&held, |held| format!("{} may happen to {}", held.action, whose(held)))
+            format.answer(&held, |held| {
+                if held.action == proto::ALL_DECISIONS {
+                    format!("the finding is set aside, and open requests go on for {}", whose(held))
+                } else {
+                    format!("{} may happen to {}", held.action, whose(held))
+                }
+            })
         }
         InterlockCommand::Return { host } => {
             let request = HostRef { host };

@@ -87,7 +87,7 @@ pub(crate) struct Hold {
 
 impl Hold {
     /// An unreadable finding holds back all decisions, so this stands in the place of an action.
-    pub(crate) const DECISIONS: &'static str = "decisions";
+    pub(crate) const DECISIONS: &'static str = proto::ALL_DECISIONS;
 
     /// Returns the hold on a host with a finding that cannot be read.
     pub(crate) fn for_unreadable_finding(record: &HostRecord) -> Option<Self> {

@@ -43,6 +43,11 @@ impl SiteService {
         if answer.held.is_some() {
             (answer.outcome, answer.reason) = ("error".to_owned(), stored.clone());
         }
+        // The rules do not run for a host with an unreadable finding, so none of their arms was taken.
+        if answer.held.as_ref().is_some_and(|held| held.action == proto::ALL_DECISIONS) {
+            answer.arms.clear();
+            answer.next_state.clear();
+        }
         if let Some(boots) =
             answer.boots.as_mut().filter(|_| rules.declares_boots() && self.ops.boots_disk_instead(&record))
         {

@@ -51,6 +51,16 @@ async fn the_shipped_name_the_purpose_and_the_views_each_protect_a_tenant_alone(
 }
 
 #[tokio::test]
+async fn a_restart_under_a_pack_without_a_state_in_use_is_refused_with_that_cause() {
+    let site = ManagedSite::start(1, "Ready").await;
+    let instance = rent(&site, 1).await.remove(0);
+    activate_changed(&site, |files| replace(files, IN_USE, r#"purpose("in_use", []);"#)).await;
+    let restart = forge::InstancePowerRequest { instance_id: Some(instance), ..Default::default() };
+    let refusal = site.forge.invoke_instance_power(Request::new(restart)).await.unwrap_err();
+    assert!(refusal.message().ends_with("have given a state the purpose `in_use`"), "{refusal}");
+}
+
+#[tokio::test]
 async fn a_state_that_is_wrongly_declared_in_use_hands_over_no_unwiped_host() {
     let site = ManagedSite::without_dpus("Ready").await;
     let hasty = r#"

@@ -2,7 +2,10 @@
 
 use ::store::Author;
 use app::ops::{Caller, Role};
-use proto::site::{self, site_server::Site as _};
+use proto::{
+    forge::{self, forge_server::Forge as _},
+    site::{self, site_server::Site as _},
+};
 use serde_json::{Value, json};
 use sqlx::Connection as _;
 use tonic::{Code, Request};
@@ -31,6 +34,10 @@ async fn an_unreadable_tenancy_is_kept_and_its_repair_keeps_the_tenant() {
         reason.contains("`interlock.tenancy` of host-1 cannot be read. `sitectl interlock pass host-1 database`"),
         "{reason}"
     );
+    assert_eq!(site.explain(1).await.arms, []);
+    let restart = forge::InstancePowerRequest { instance_id: Some(instance), ..Default::default() };
+    let refusal = site.forge.invoke_instance_power(Request::new(restart)).await.unwrap_err();
+    assert!(refusal.message().ends_with("have repaired the records of its host"), "{refusal}");
 
     // From here on, only the tenancy shows that the disks have a tenant's data.
     site.use_admin_network(&host(1), true).await;

@@ -9,11 +9,14 @@ use store::Tx;
 use types::Timestamp;
 
 use super::{lookup::known_instance, tenant_view::unapproved_updates};
-use crate::ops::{
-    caller::{Caller, Permission},
-    context::Operations,
-    error::{OpError, invalid},
-    fields::{instance_id, machine_id},
+use crate::{
+    interlocks::Unreadable,
+    ops::{
+        caller::{Caller, Permission},
+        context::Operations,
+        error::{OpError, invalid},
+        fields::{instance_id, machine_id},
+    },
 };
 
 impl Operations {
@@ -33,7 +36,15 @@ impl Operations {
             return refuse("is being deleted");
         }
         let rules = self.queries.rules().of(&record);
+        if Unreadable::first(&record).is_some() {
+            return refuse("cannot be restarted until the site's operators have repaired the records of its host");
+        }
         if !rules.is_for(Purpose::InUse, state) && !rules.is_for(Purpose::NetworkUpdate, state) {
+            if rules.first_state_for(Purpose::InUse).is_none() {
+                return refuse(
+                    "cannot be restarted until the site's operators have given a state the purpose `in_use`",
+                );
+            }
             return refuse("cannot be restarted while the site works on its host: try again later");
         }
         let asked = |kind| Request { kind, at: now, author: caller.name(), arguments: BTreeMap::new() };
