@@ -14,7 +14,8 @@ const SHARDS: usize = 4;
 /// Time for a simulated host to get where the page shows it.
 const SECS: f64 = 120.0;
 /// Commands with one of these words change nothing.
-const READING: [&str; 9] = ["replay", "list", "show", "explain", "status", "history", "events", "reach", "curl"];
+const READING: [&str; 10] =
+    ["replay", "list", "types", "show", "explain", "status", "history", "events", "reach", "curl"];
 
 /// The test has started the site, and it runs in a build of the checkout.
 fn is_done_already(step: &Step) -> bool {
