@@ -202,11 +202,14 @@ impl RulePacks {
         if let Some(canary) = self.rules.choice().canary.as_ref().filter(|canary| canary.is_running()) {
             return refuse(Verdict::default(), CanaryError::Running(canary.stored.hash.clone()).to_string());
         }
-        let (rules, doubts) = match examine(&proposal.files, &self.settings.options).await {
+        let (rules, mut doubts) = match examine(&proposal.files, &self.settings.options).await {
             Ok((rules, doubts)) => (Arc::new(rules), doubts),
             Err(RejectedPack { why, faults }) => return refuse(Verdict { faults, ..Verdict::default() }, why),
         };
         let active = self.rules.current();
+        // A purpose that the active pack lacks too says nothing about this change.
+        let missing_before: Vec<String> = active.missing_purposes().iter().map(ToString::to_string).collect();
+        doubts.retain(|doubt| !missing_before.contains(doubt));
         let (onto, onto_tests) = proposal.onto.split_once('+').unwrap_or((&proposal.onto, ""));
         if !active.hash().starts_with(onto) && active.hash() != rules.hash() {
             let why = format!(
