@@ -172,6 +172,8 @@ async fn the_alert_of_a_fenced_dpu_has_the_classifications_of_the_rules() {
     let (site, vpc) = ready_site(&database).await;
     let pack = dir.path().join("pack");
     copy_pack(&pack);
+    // Only a pack without purposes can replace a classification that agents report.
+    fs::remove_file(pack.join("purposes.rhai")).unwrap();
     for path in fs::read_dir(&pack).unwrap().map(|entry| entry.unwrap().path()) {
         let text = fs::read_to_string(&path).unwrap().replace("PreventAllocations", "NoTenants");
         // Its moves are stopped even if no classification prevents readiness.
