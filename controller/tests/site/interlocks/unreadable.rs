@@ -154,7 +154,8 @@ async fn a_row_that_is_not_json_holds_only_its_host(database: &Database) {
 
     let site = site.reopen().await;
     site.create_instance(2, &site.create_vpc().await).await;
-    reach(&site, 2, "Assigned/Ready", settings).await;
+    // The next state needs the BMC, whose login a PostgreSQL store without a login file has lost by reopening.
+    reach(&site, 2, "Assigned/WaitingForNetworkConfig", settings).await;
     for (name, value) in repaired {
         settle(&site, 1).await;
         assert!(site.explain(1).await.reason.contains(name), "{name}");
