@@ -2,11 +2,14 @@
 
 use std::{collections::BTreeSet, net::IpAddr};
 
-use anyhow::{Context as _, Result};
+use anyhow::Result;
 use ipnet::IpNet;
 use testbed::{HostSide, Tree};
 
-use crate::config::Config;
+use crate::{
+    config::Config,
+    packets::{Filter, Packet, Service},
+};
 
 /// One configuration of NVUE. The default is that of the factory.
 #[derive(Debug, Default)]
@@ -16,6 +19,8 @@ pub(crate) struct Plane {
     pub(crate) asn: Option<u32>,
     /// Ports of the host that lead anywhere, or would without its quarantine.
     pub(crate) ports: Vec<Port>,
+    /// These ports forward nothing, because they lack an address, a route or a list.
+    incomplete_ports: Vec<String>,
 }
 
 /// A port of the host.
@@ -23,6 +28,7 @@ pub(crate) struct Plane {
 pub(crate) struct Port {
     /// The host's address, to which the DPU has a route or a BGP session.
     pub(crate) address: IpAddr,
+    subnet: IpNet,
     pub(crate) vlan: Option<u32>,
     /// Of its bridge or its VRF.
     pub(crate) vnis: Vec<u32>,
@@ -30,13 +36,10 @@ pub(crate) struct Port {
     /// Route targets; the default VRF has `underlay`.
     imports: BTreeSet<String>,
     exports: BTreeSet<String>,
-    from_host: Filter,
-    to_host: Filter,
+    pub(crate) is_down: bool,
+    pub(crate) from_host: Filter,
+    pub(crate) to_host: Filter,
 }
-
-/// Rules about any IPv4 traffic from a prefix to a prefix, and whether they permit it. The first that fits decides.
-#[derive(Debug)]
-struct Filter(Vec<(IpNet, IpNet, bool)>);
 
 fn keys<'t>(tree: &'t Tree, path: &[&str]) -> Vec<&'t str> {
     let names = |map: &'t Tree| map.entries(&[]).map(|(key, _)| key).collect();
@@ -49,36 +52,6 @@ fn is_down(port: &Tree) -> bool {
 
 fn address_of(text: &str) -> Option<IpAddr> {
     text.split('/').next()?.parse().ok()
-}
-
-impl Filter {
-    /// Lists count in the order of their names.
-    fn of(tree: &Tree, port: &Tree, direction: &str) -> Result<Self> {
-        let mut rules = Vec::new();
-        for (list, _) in port.entries(&["acl"]).filter(|(_, attached)| attached.at(&[direction]).is_some()) {
-            let list = tree.at(&["acl", list]).with_context(|| format!("there is no list {list}"))?;
-            let mut numbered: Vec<_> = list.entries(&["rule"]).collect();
-            numbered.sort_by_key(|(number, _)| number.parse::<u32>().ok());
-            for (_, rule) in numbered {
-                if list.text(&["type"]) == Some("ipv4") && rule.at(&["match", "ip", "protocol"]).is_none() {
-                    let net = |end| rule.text(&["match", "ip", end]).unwrap_or("0.0.0.0/0").parse();
-                    rules.push((net("source-ip")?, net("dest-ip")?, rule.at(&["action", "permit"]).is_some()));
-                }
-            }
-        }
-        Ok(Self(rules))
-    }
-
-    fn permits(&self, from: IpAddr, to: IpAddr) -> bool {
-        let fitting =
-            self.0.iter().find(|(source, destination, _)| source.contains(&from) && destination.contains(&to));
-        fitting.is_none_or(|(.., permits)| *permits)
-    }
-
-    fn permits_nothing(&self) -> bool {
-        let mut denies = self.0.iter().take_while(|(.., permits)| !permits);
-        denies.any(|(source, destination, _)| source.prefix_len() + destination.prefix_len() == 0)
-    }
 }
 
 impl Port {
@@ -99,22 +72,37 @@ impl Port {
         };
         Some(Self {
             address: known.into_iter().filter_map(address_of).find(|address| net.contains(address))?,
+            subnet: net,
             vlan: vlan.and_then(|vlan| vlan.parse().ok()),
             vnis: bridged.iter().chain(&keys(vrf, &["evpn", "vni"])).filter_map(|vni| vni.parse().ok()).collect(),
             vrf_loopback: keys(vrf, &["loopback", "ip", "address"]).into_iter().find_map(address_of),
             imports: targets("route-import", "from-evpn"),
             exports: targets("route-export", "to-evpn"),
+            is_down: is_down(port),
             from_host: Filter::of(tree, port, "inbound").ok()?,
             to_host: Filter::of(tree, port, "outbound").ok()?,
         })
     }
 
-    /// Whether what its host sends can arrive at the other port.
+    fn shares_vni_with(&self, other: &Self) -> bool {
+        self.vnis.iter().any(|vni| other.vnis.contains(vni))
+    }
+
+    /// Whether a packet that passes the lists of both ports finds its way to the other.
+    pub(crate) fn has_route_to(&self, other: &Self) -> bool {
+        if self.subnet.contains(&other.address) {
+            // The host asks for its neighbour by ARP, and sends nothing to the gateway.
+            return self.shares_vni_with(other);
+        }
+        self.shares_vni_with(other) || !self.imports.is_disjoint(&other.exports)
+    }
+
+    /// Whether what its host sends can arrive at the other port. A shared VNI is enough, since lists stop only IP.
     pub(crate) fn reaches(&self, other: &Self) -> bool {
         let is_routed = !self.imports.is_disjoint(&other.exports);
-        self.vnis.iter().any(|vni| other.vnis.contains(vni))
-            || is_routed
-                && [&self.from_host, &other.to_host].iter().all(|filter| filter.permits(self.address, other.address))
+        let packet = Packet::first(self.address, other.address, Service::UNNAMED);
+        let passes = |filter: &Filter| filter.dropping_list(&packet).is_none();
+        self.shares_vni_with(other) || is_routed && passes(&self.from_host) && passes(&other.to_host)
     }
 
     /// By its lists, as the agent does without `link state down` after a failure.
@@ -129,11 +117,19 @@ impl Plane {
         let quarantined = tree.entries(&["interface"]).filter(|(_, port)| is_down(port) && port.at(&["acl"]).is_some());
         let mut names = HostSide::of(&tree).open_ports;
         names.extend(quarantined.map(|(name, _)| name.to_owned()));
-        let port = |name: &String| Port::of(&tree, name).with_context(|| format!("{name} is incomplete in\n{text}"));
+        let mut ports = Vec::new();
+        let mut incomplete_ports = Vec::new();
+        for name in names {
+            match Port::of(&tree, &name) {
+                Some(port) => ports.push(port),
+                None => incomplete_ports.push(name),
+            }
+        }
         Ok(Self {
             loopback: keys(&tree, &["interface", "lo", "ip", "address"]).into_iter().find_map(address_of),
             asn: tree.text(&["router", "bgp", "autonomous-system"]).and_then(|asn| asn.parse().ok()),
-            ports: names.iter().map(port).collect::<Result<_>>()?,
+            ports,
+            incomplete_ports,
             text,
         })
     }
@@ -150,6 +146,9 @@ impl Plane {
     /// How it differs from what the controller has asked for.
     pub(crate) fn differs_from(&self, config: &Config) -> Option<String> {
         let managed = config.managed_host_config.as_ref()?;
+        if let Some(name) = self.incomplete_ports.first() {
+            return Some(format!("its port {name} is incomplete"));
+        }
         let (has, wanted) = (self.addresses(), addresses_in(config));
         if self.loopback != address_of(&managed.loopback_ip) || self.asn != Some(config.asn) {
             return Some(format!("it has loopback {:?} and AS number {:?}", self.loopback, self.asn));

@@ -1,0 +1,102 @@
+//! What tenants have asked for and were shown, and which hosts an operator has cut off.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
+
+use proto::site::SecurityGroup;
+
+/// A server that its tenant has not given back.
+#[derive(Debug, Clone)]
+pub(crate) struct Server {
+    /// The id of its instance, which is the key of its `Rental`. It is random, so it must decide nothing.
+    pub(crate) id: String,
+    pub(crate) tenant: String,
+    pub(crate) name: String,
+    /// The name in the request that created it, perhaps together with others.
+    pub(crate) batch: String,
+    /// The index of its host.
+    pub(crate) at: usize,
+    pub(crate) vpc: String,
+    pub(crate) group: Option<String>,
+    pub(crate) partition: Option<String>,
+    /// Its tenant has stopped it, and has not started it since.
+    pub(crate) is_stopped: bool,
+    /// What its tenant saw at the last look. All fields are empty if the site did not list it.
+    pub(crate) shown: proto::tenants::Server,
+}
+
+impl Server {
+    /// Whether its tenant is shown no sign of trouble.
+    pub(crate) fn is_said_to_work(&self) -> bool {
+        self.shown.state == "ready" && self.shown.power == "on" && self.shown.details.is_empty()
+    }
+
+    /// Names it for people.
+    pub(crate) fn title(&self) -> String {
+        format!("{} of {} on host-{}", self.name, self.tenant, self.at + 1)
+    }
+}
+
+/// Tells whether the result of a costly look can be used again.
+#[derive(Debug, Default)]
+pub(crate) struct Freshness {
+    counters: Vec<u64>,
+    expires: Duration,
+}
+
+impl Freshness {
+    /// Returns true if the caller has to look again, because a counter of changes has moved or the result has expired.
+    pub(crate) fn renew(&mut self, counters: Vec<u64>, now: Duration, lifetime: Duration) -> bool {
+        if self.counters == counters && now < self.expires {
+            return false;
+        }
+        *self = Self { counters, expires: now + lifetime };
+        true
+    }
+}
+
+#[derive(Debug, Default)]
+pub(crate) struct Tenants {
+    /// The oldest comes first.
+    pub(crate) servers: Vec<Server>,
+    /// Each tenant's security groups, by their names.
+    pub(crate) groups: BTreeMap<String, BTreeMap<String, SecurityGroup>>,
+    /// The indexes of the hosts that an operator has quarantined.
+    pub(crate) quarantined: BTreeSet<usize>,
+    /// The indexes of the hosts with a fault that no sensor shows, and that a tenant has reported.
+    pub(crate) reported_broken: BTreeSet<usize>,
+    /// Counts the names that episodes have drawn for servers.
+    pub(crate) names: u32,
+    /// Counts the requests of tenants.
+    pub(crate) requests: u64,
+    /// When tenants next look for servers that they have given back in vain.
+    pub(crate) next_clean_up: Duration,
+    pub(crate) last_look: Freshness,
+    pub(crate) last_probes: Freshness,
+    /// The last probes have contradicted the product, so they are repeated in each round.
+    pub(crate) has_contradictions: bool,
+}
+
+impl Tenants {
+    pub(crate) fn on_host(&self, at: usize) -> Option<&Server> {
+        self.servers.iter().rfind(|server| server.at == at)
+    }
+
+    /// Returns a tenant's server with this name, or all that were created together under it.
+    pub(crate) fn named(&self, tenant: &str, name: &str) -> Vec<Server> {
+        let own = self.servers.iter().filter(|server| server.tenant == tenant);
+        own.filter(|server| server.name == name || server.batch == name).cloned().collect()
+    }
+
+    pub(crate) fn change(&mut self, id: &str, change: impl FnOnce(&mut Server)) {
+        if let Some(server) = self.servers.iter_mut().find(|server| server.id == id) {
+            change(server);
+        }
+    }
+
+    pub(crate) fn group_of(&self, server: &Server) -> Option<&SecurityGroup> {
+        self.groups.get(&server.tenant)?.get(server.group.as_ref()?)
+    }
+}

@@ -1,0 +1,140 @@
+//! What tenants ask for, and the quarantines of operators. The `name` of a server can also be the name under which
+//! several were created.
+
+use serde::{Deserialize, Serialize};
+
+/// Each tenant has a bridged VPC with this name from the first day.
+pub(crate) const FIRST_VPC: &str = "net";
+
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[serde(tag = "do", rename_all = "snake_case", deny_unknown_fields)]
+pub(crate) enum TenantEvent {
+    CreateVpc {
+        tenant: String,
+        name: String,
+        #[serde(default)]
+        routed: bool,
+    },
+    DeleteVpc {
+        tenant: String,
+        name: String,
+    },
+    /// Several servers are named `NAME-1`, `NAME-2`, and so on.
+    CreateServer {
+        tenant: String,
+        name: String,
+        #[serde(default = "one")]
+        count: u32,
+        #[serde(default = "first_vpc")]
+        vpc: String,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        partition: Option<String>,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        group: Option<String>,
+        /// The site installs its image.
+        #[serde(default)]
+        image: bool,
+        /// An operator steers the request to the host with this number.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        host: Option<usize>,
+    },
+    GiveBack {
+        tenant: String,
+        name: String,
+        /// The host has a fault that no sensor shows, and the tenant reports that.
+        #[serde(default)]
+        broken: bool,
+    },
+    /// Whoever rents this host gives it back.
+    Vacate {
+        host: usize,
+    },
+    Stop {
+        tenant: String,
+        name: String,
+    },
+    Start {
+        tenant: String,
+        name: String,
+    },
+    Restart {
+        tenant: String,
+        name: String,
+    },
+    /// This does nothing to a server without an image.
+    Reinstall {
+        tenant: String,
+        name: String,
+    },
+    /// The tenant logs in, and turns the server off without telling the site.
+    ShutDown {
+        tenant: String,
+        name: String,
+    },
+    SetPartition {
+        tenant: String,
+        name: String,
+        partition: Option<String>,
+    },
+    SetGroup {
+        tenant: String,
+        name: String,
+        group: Option<String>,
+    },
+    /// Creates a security group, or replaces its rules.
+    PutGroup {
+        tenant: String,
+        name: String,
+        stateful: bool,
+        rules: Vec<GroupRule>,
+    },
+    Quarantine {
+        host: usize,
+    },
+    EndQuarantine {
+        host: usize,
+    },
+}
+
+/// A rule of a security group, in the words of docs/security-groups.md.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct GroupRule {
+    pub(crate) direction: String,
+    pub(crate) action: String,
+    pub(crate) protocol: String,
+    /// The destination port, or a range such as `80-90`.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub(crate) ports: String,
+    /// The prefix of the other end.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub(crate) remote: String,
+}
+
+fn one() -> u32 {
+    1
+}
+
+fn first_vpc() -> String {
+    FIRST_VPC.to_owned()
+}
+
+impl TenantEvent {
+    /// Asks for plain servers in the tenant's first VPC.
+    pub(crate) fn create(tenant: &str, name: &str, count: u32, partition: Option<&str>) -> Self {
+        Self::CreateServer {
+            tenant: tenant.to_owned(),
+            name: name.to_owned(),
+            count,
+            vpc: first_vpc(),
+            partition: partition.map(str::to_owned),
+            group: None,
+            image: false,
+            host: None,
+        }
+    }
+
+    pub(crate) fn give_back(tenant: &str, name: &str) -> Self {
+        Self::GiveBack { tenant: tenant.to_owned(), name: name.to_owned(), broken: false }
+    }
+}

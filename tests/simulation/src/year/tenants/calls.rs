@@ -1,0 +1,84 @@
+//! How tenants call the site, and what they see of their servers.
+
+use std::time::Duration;
+
+use anyhow::{Context as _, Result};
+use app::ops::{Caller, Role};
+use proto::{
+    site::site_server::Site as _,
+    tenants::{ListServersRequest, Server},
+};
+use tonic::{Request, Response, Status};
+
+use crate::{carelessness::Rental, site::Site, tenants::TENANTS};
+
+/// Tenants look after each commit, and at least this often, because silence changes what they are shown.
+pub(super) const LOOK_PERIOD: Duration = Duration::from_secs(60);
+
+/// Gives a request the role that the gatekeeper gives to a tenant's token.
+pub(in crate::year) fn as_tenant<T>(tenant: &str, message: T) -> Request<T> {
+    let mut request = Request::new(message);
+    request.extensions_mut().insert(Caller::new(Role::OfTenant(tenant.into()), None));
+    request
+}
+
+/// Makes a call. Returns `None` if it is refused, or if the controller is down.
+pub(super) async fn ask<T>(
+    site: &mut Site,
+    what: &str,
+    call: impl Future<Output = Result<Response<T>, Status>>,
+) -> Result<Option<T>> {
+    if site.controller.database.is_killed() {
+        site.say(&format!("{what}, but the controller is down"), "");
+        return Ok(None);
+    }
+    site.was_operated = true;
+    site.world.tenants.requests += 1;
+    match site.call(call).await? {
+        Ok(response) => {
+            site.say(what, "");
+            Ok(Some(response.into_inner()))
+        }
+        Err(status) => site.refused(what, &status).map(|()| None),
+    }
+}
+
+pub(super) fn rental<'s>(site: &'s mut Site, id: &str) -> Option<&'s mut Rental> {
+    site.careless.as_mut()?.rentals.get_mut(id)
+}
+
+/// Returns every server as its own tenant is shown it.
+pub(super) async fn list_servers(site: &Site) -> Result<Vec<Server>> {
+    let mut servers = Vec::new();
+    for tenant in TENANTS {
+        let call = site.controller.operators.list_servers(as_tenant(tenant, ListServersRequest::default()));
+        let listed = site.watch(call).await.with_context(|| format!("listing the servers of {tenant}"))?;
+        servers.extend(listed.into_inner().servers);
+    }
+    Ok(servers)
+}
+
+/// Brings each server's `shown` up to date, and drops the servers that an operator has taken from their tenants.
+pub(in crate::year) async fn look(site: &mut Site) -> Result<()> {
+    let tenants = &mut site.world.tenants;
+    if let Some(careless) = &site.careless {
+        tenants.servers.retain(|server| careless.rentals.get(&server.id).is_some_and(|rental| !rental.is_given_up));
+    }
+    if tenants.servers.is_empty() || site.controller.database.is_killed() {
+        return Ok(());
+    }
+    if !tenants.last_look.renew(vec![site.controller.database.commits()], site.clock.elapsed(), LOOK_PERIOD) {
+        return Ok(());
+    }
+    let listed = list_servers(site).await?;
+    for index in 0..site.world.tenants.servers.len() {
+        let server = &site.world.tenants.servers[index];
+        let shown = listed.iter().find(|shown| shown.id == server.id).cloned().unwrap_or_default();
+        if shown.state != server.shown.state || shown.power != server.shown.power {
+            let what = format!("{} is shown as `{}`, with power `{}`", server.title(), shown.state, shown.power);
+            site.say(&what, &shown.details);
+        }
+        site.world.tenants.servers[index].shown = shown;
+    }
+    Ok(())
+}

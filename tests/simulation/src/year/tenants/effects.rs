@@ -1,0 +1,88 @@
+//! Turns each event into the calls of a tenant or an operator.
+
+use anyhow::{Result, ensure};
+use proto::tenants::{CreateServersRequest, UpdateServerRequest};
+
+use super::{networks, operator, servers};
+use crate::{logs::SECRET, site::Site, year::events::tenants::TenantEvent};
+
+fn index_of(site: &Site, host: usize) -> Result<usize> {
+    ensure!((1..=site.hosts.len()).contains(&host), "there is no host-{host}");
+    Ok(host - 1)
+}
+
+pub(in crate::year) async fn happen(site: &mut Site, event: &TenantEvent) -> Result<()> {
+    match event {
+        TenantEvent::CreateVpc { tenant, name, routed } => networks::create_vpc(site, tenant, name, *routed).await?,
+        TenantEvent::DeleteVpc { tenant, name } => networks::delete_vpc(site, tenant, name).await?,
+        TenantEvent::PutGroup { tenant, name, stateful, rules } => {
+            networks::put_group(site, tenant, name, *stateful, rules).await?;
+        }
+        TenantEvent::CreateServer { tenant, name, count, vpc, partition, group, image, host } => {
+            let request = CreateServersRequest {
+                name: name.clone(),
+                count: Some(*count),
+                vpc: vpc.clone(),
+                partition: partition.clone().unwrap_or_default(),
+                security_group: group.clone().unwrap_or_default(),
+                image: if *image { operator::IMAGE.to_owned() } else { String::new() },
+                user_data: SECRET.to_owned(),
+                ..Default::default()
+            };
+            match host {
+                Some(host) => servers::create_on(site, index_of(site, *host)?, tenant, request).await?,
+                None => servers::create(site, tenant, request).await?,
+            }
+        }
+        TenantEvent::GiveBack { tenant, name, broken } => {
+            for server in site.world.tenants.named(tenant, name) {
+                servers::give_back(site, &server, *broken).await?;
+            }
+        }
+        TenantEvent::Vacate { host } => {
+            if let Some(server) = site.world.tenants.on_host(index_of(site, *host)?).cloned() {
+                servers::give_back(site, &server, false).await?;
+            }
+        }
+        TenantEvent::Stop { tenant, name } => {
+            for server in site.world.tenants.named(tenant, name) {
+                servers::stop(site, &server).await?;
+            }
+        }
+        TenantEvent::ShutDown { tenant, name } => {
+            for server in site.world.tenants.named(tenant, name) {
+                servers::shut_down(site, &server);
+            }
+        }
+        TenantEvent::Start { tenant, name } => {
+            for server in site.world.tenants.named(tenant, name) {
+                servers::start(site, &server).await?;
+            }
+        }
+        TenantEvent::Restart { tenant, name } => {
+            for server in site.world.tenants.named(tenant, name) {
+                servers::restart(site, &server).await?;
+            }
+        }
+        TenantEvent::Reinstall { tenant, name } => {
+            for server in site.world.tenants.named(tenant, name) {
+                servers::reinstall(site, &server).await?;
+            }
+        }
+        TenantEvent::SetPartition { tenant, name, partition } => {
+            for server in site.world.tenants.named(tenant, name) {
+                let partition = Some(partition.clone().unwrap_or_default());
+                servers::update(site, &server, UpdateServerRequest { partition, ..Default::default() }).await?;
+            }
+        }
+        TenantEvent::SetGroup { tenant, name, group } => {
+            for server in site.world.tenants.named(tenant, name) {
+                let security_group = Some(group.clone().unwrap_or_default());
+                servers::update(site, &server, UpdateServerRequest { security_group, ..Default::default() }).await?;
+            }
+        }
+        TenantEvent::Quarantine { host } => operator::quarantine(site, index_of(site, *host)?).await?,
+        TenantEvent::EndQuarantine { host } => operator::end_quarantine(site, index_of(site, *host)?).await?,
+    }
+    Ok(())
+}

@@ -1,0 +1,111 @@
+//! Three tenants rent servers through their own API, and the judge holds `ready` and `reach` against the machines.
+//!
+//! ```text
+//! draw                          chooses the events of an episode
+//! effects                       carries an event out
+//! servers, networks, operator   the calls for that
+//! ready, traffic                the checks
+//! flow                          follows one packet through groups and DPUs
+//! calls                         binds a call to a tenant, and shows tenants their servers
+//! ```
+
+mod calls;
+mod draw;
+mod effects;
+mod flow;
+mod networks;
+mod operator;
+mod ready;
+mod servers;
+mod traffic;
+
+use std::time::Duration;
+
+use anyhow::Result;
+use async_trait::async_trait;
+
+pub(super) use self::{
+    calls::{as_tenant, look},
+    effects::happen,
+};
+use crate::{
+    site::Site,
+    tenants::TENANTS,
+    world::tenants::Freshness,
+    year::{
+        events::{Event, tenants::FIRST_VPC},
+        shown::Shown,
+        topic::{Defect, Topic},
+    },
+};
+
+pub(super) struct Tenants;
+
+#[async_trait(?Send)]
+impl Topic for Tenants {
+    fn name(&self) -> &'static str {
+        "tenants"
+    }
+
+    async fn found(&self, site: &mut Site) -> Result<()> {
+        operator::admit_tenants(site).await?;
+        for tenant in TENANTS {
+            networks::create_vpc(site, tenant, FIRST_VPC, false).await?;
+        }
+        Ok(())
+    }
+
+    fn draw(&self, site: &mut Site) -> Vec<Event> {
+        draw::episode(site)
+    }
+
+    async fn tick(&self, site: &mut Site) -> Result<()> {
+        servers::clean_up(site).await
+    }
+
+    async fn judge(&self, site: &mut Site, _shown: &Shown) -> Result<()> {
+        look(site).await?;
+        ready::judge(site);
+        traffic::judge(site).await
+    }
+
+    fn unrest(&self, site: &Site) -> Option<String> {
+        let server = site.world.tenants.servers.iter().find(|server| {
+            server.shown.state == "provisioning" || ["starting", "stopping"].contains(&server.shown.power.as_str())
+        })?;
+        let shown = &server.shown;
+        Some(format!("{} stays `{}`, with power `{}`: {}", server.title(), shown.state, shown.power, shown.details))
+    }
+
+    fn defects(&self, site: &Site, at: usize) -> Vec<Defect> {
+        // The site is told of both, so it needs no time to notice them.
+        let defect = |kind, text: &str| Defect { kind, text: text.into(), grace: Duration::ZERO, needs_repair: true };
+        let mut defects = Vec::new();
+        if site.world.tenants.quarantined.contains(&at) {
+            defects.push(defect("quarantine", "an operator has quarantined it"));
+        }
+        if site.world.tenants.reported_broken.contains(&at) {
+            defects.push(defect("reported fault", "a tenant has given it back as broken, and nobody has repaired it"));
+        }
+        defects
+    }
+
+    async fn follow_runbook(&self, site: &mut Site, _shown: &Shown, at: usize, alert: &str) -> Result<bool> {
+        match alert {
+            "Quarantine" => operator::end_quarantine(site, at).await?,
+            "TenantReportedIssue" => operator::repair_reported_fault(site, at).await?,
+            _ => return Ok(false),
+        }
+        Ok(true)
+    }
+}
+
+/// A restore loses the changes since its backup, as docs/backup.md says. So everybody reads what the site has now, and
+/// the operator repairs the faults whose reports may be lost.
+pub(super) async fn after_restore(site: &mut Site) -> Result<()> {
+    site.world.tenants.last_look = Freshness::default();
+    site.world.tenants.last_probes = Freshness::default();
+    site.world.tenants.reported_broken.clear();
+    operator::read_quarantines_back(site).await;
+    networks::read_groups_back(site).await
+}

@@ -1,0 +1,77 @@
+//! What an operator does for tenants and against them: accounts, quarantines, and repairs of what they report.
+
+use anyhow::{Context as _, Result};
+use proto::{
+    forge::{
+        ClearManagedHostQuarantineStateRequest, GetManagedHostQuarantineStateRequest, ManagedHostQuarantineState,
+        RemoveMachineHealthReportRequest, SetManagedHostQuarantineStateRequest, forge_server::Forge as _,
+    },
+    site::site_server::Site as _,
+    tenants::{CreateTenantRequest, Image},
+};
+use tonic::Request;
+
+use super::calls::ask;
+use crate::{logs::SECRET, site::Site, tenants::TENANTS};
+
+/// The site offers all tenants an image with this name.
+pub(super) const IMAGE: &str = "debian";
+/// The address blocks, in the order of the tenants.
+const BLOCKS: [&str; 3] = ["10.20.0.0/20", "10.20.16.0/20", "10.20.32.0/20"];
+
+pub(super) async fn admit_tenants(site: &Site) -> Result<()> {
+    let operators = &site.controller.operators;
+    for (name, block) in TENANTS.into_iter().zip(BLOCKS) {
+        let tenant = CreateTenantRequest { name: name.into(), blocks: vec![block.into()], ..Default::default() };
+        operators.create_tenant(Request::new(tenant)).await.context("creating a tenant")?;
+    }
+    let url = format!("http://user:{SECRET}@192.0.2.1/disk.qcow2");
+    let image = Image { name: IMAGE.to_owned(), url, sha256: "a".repeat(64), ..Default::default() };
+    operators.put_image(Request::new(image)).await.context("storing the site's image").map(drop)
+}
+
+pub(super) async fn quarantine(site: &mut Site, at: usize) -> Result<()> {
+    let state = ManagedHostQuarantineState { reason: Some("abuse".to_owned()), ..Default::default() };
+    let machine_id = Some((&site.hosts[at].id).into());
+    let request = Request::new(SetManagedHostQuarantineStateRequest { machine_id, quarantine_state: Some(state) });
+    let what = format!("an operator quarantines {}", site.hosts[at].name);
+    let forge = site.controller.forge.clone();
+    if ask(site, &what, forge.set_managed_host_quarantine_state(request)).await?.is_some() {
+        site.world.tenants.quarantined.insert(at);
+        site.count("hosts quarantined");
+    }
+    Ok(())
+}
+
+pub(super) async fn end_quarantine(site: &mut Site, at: usize) -> Result<()> {
+    site.hosts[at].may_leave_quarantine = true;
+    let request = ClearManagedHostQuarantineStateRequest { machine_id: Some((&site.hosts[at].id).into()) };
+    let what = format!("an operator ends the quarantine of {}", site.hosts[at].name);
+    let forge = site.controller.forge.clone();
+    if ask(site, &what, forge.clear_managed_host_quarantine_state(Request::new(request))).await?.is_some() {
+        site.world.tenants.quarantined.remove(&at);
+    }
+    Ok(())
+}
+
+/// The operator reads which hosts are quarantined, and leaves it at that.
+pub(super) async fn read_quarantines_back(site: &mut Site) {
+    site.world.tenants.quarantined.clear();
+    for at in 0..site.hosts.len() {
+        let request = GetManagedHostQuarantineStateRequest { machine_id: Some((&site.hosts[at].id).into()) };
+        let answer = site.watch(site.controller.forge.get_managed_host_quarantine_state(Request::new(request))).await;
+        if answer.is_ok_and(|answer| answer.get_ref().quarantine_state.is_some()) {
+            site.world.tenants.quarantined.insert(at);
+        }
+    }
+}
+
+/// Follows the runbook of `TenantReportedIssue`.
+pub(super) async fn repair_reported_fault(site: &mut Site, at: usize) -> Result<()> {
+    site.world.tenants.reported_broken.remove(&at);
+    let machine_id = Some((&site.hosts[at].id).into());
+    let request = RemoveMachineHealthReportRequest { machine_id, source: "tenant-reported-issue".to_owned() };
+    let what = format!("an operator has repaired what a tenant reported of {}", site.hosts[at].name);
+    let forge = site.controller.forge.clone();
+    ask(site, &what, forge.remove_machine_health_report(Request::new(request))).await.map(drop)
+}

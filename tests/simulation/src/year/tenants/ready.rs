@@ -1,0 +1,57 @@
+//! Judges that a server of which its tenant is told nothing bad is on, runs its system, and is connected.
+
+use std::time::Duration;
+
+use super::calls::LOOK_PERIOD;
+use crate::{machines::System, site::Site, violation::Check, world::tenants::Server};
+
+/// The site takes a DPU for silent after five minutes (docs/glossary.md), and tenants see that at their next look.
+pub(super) const NOTICE_GRACE: Duration = Duration::from_secs(5 * 60).saturating_add(LOOK_PERIOD);
+/// The site knows of a quarantine at once.
+const QUARANTINE_GRACE: Duration = LOOK_PERIOD;
+
+pub(super) fn judge(site: &Site) {
+    for server in site.world.tenants.servers.iter().filter(|server| server.is_said_to_work()) {
+        if site.world.tenants.quarantined.contains(&server.at) {
+            let text = format!("{} is ready, but an operator has quarantined its host", server.title());
+            site.suspect(Check::Ready, &format!("the quarantine of {}", server.title()), QUARANTINE_GRACE, text);
+        }
+        if let Some(outage) = outage(site, server) {
+            let text = format!("{} is ready, but {outage}{}", server.title(), circumstances(site, &[server.at]));
+            site.suspect(Check::Ready, &server.title(), NOTICE_GRACE, text);
+        }
+    }
+}
+
+/// Says why a server cannot work, whatever the access lists of its DPU permit.
+fn outage(site: &Site, server: &Server) -> Option<&'static str> {
+    let host = &site.hosts[server.at];
+    if !site.machines.with(&host.bmc, |machine| machine.on) {
+        return Some(if server.is_stopped { "its tenant has turned it off" } else { "its host is off unasked" });
+    }
+    match host.system {
+        System::None if !site.machines.with(&host.bmc, |machine| machine.can_boot()) => {
+            return Some("its firmware does not boot");
+        }
+        System::None => return Some("its host boots nothing"),
+        System::Discovery | System::Relayed => return Some("its host runs the site's image"),
+        System::Tenant if host.disk.as_ref() != Some(&server.tenant) => return Some("its system is not on the disk"),
+        System::Tenant => {}
+    }
+    let hbn = &site.dpus.iter().find(|dpu| dpu.host == server.at)?.hbn;
+    if hbn.down_until.iter().all(|until| site.clock.elapsed() < *until) {
+        return Some("both uplinks of its DPU are down");
+    }
+    if !hbn.leases.iter().any(|address| server.shown.addresses.contains(&address.to_string())) {
+        return Some("DHCP does not give it its address");
+    }
+    None
+}
+
+/// Says what else has happened to these hosts, so that a known fault explains only its own violations.
+pub(super) fn circumstances(site: &Site, hosts: &[usize]) -> String {
+    let of_host = |at: &usize| site.world.rollouts.circumstances(*at) + site.circumstances(*at).as_str();
+    let mut texts: Vec<String> = hosts.iter().map(of_host).collect();
+    texts.dedup();
+    texts.concat()
+}

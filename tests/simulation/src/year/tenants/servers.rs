@@ -1,0 +1,223 @@
+//! A server's life, from its tenant's side. Each request also updates the `Rental`, so that the judge does not take
+//! what a tenant has asked for as harm.
+
+use std::time::Duration;
+
+use anyhow::{Context as _, Result};
+use proto::{
+    common::InstanceId,
+    forge::{InstancePowerRequest, InstanceReleaseRequest, Issue, IssueCategory, forge_server::Forge as _},
+    site::{LabelHostRequest, site_server::Site as _},
+    tenants::{CreateServersRequest, ServerRef, UpdateServerRequest},
+};
+use tonic::Request;
+
+use super::calls::{as_tenant, ask, list_servers, rental};
+use crate::{carelessness::Rental, machines::System, site::Site, world::tenants::Server};
+
+/// A request whose `same` is this label gets the only host that has it.
+const STEERING_LABEL: &str = "chosen";
+const CLEAN_UP_PERIOD: Duration = Duration::from_secs(15 * 60);
+
+pub(super) fn unless_empty(name: &str) -> Option<String> {
+    if name.is_empty() { None } else { Some(name.to_owned()) }
+}
+
+fn reference(id: &str) -> ServerRef {
+    ServerRef { server: id.to_owned(), ..Default::default() }
+}
+
+pub(super) async fn create(site: &mut Site, tenant: &str, request: CreateServersRequest) -> Result<()> {
+    let operators = site.controller.operators.clone();
+    let what = format!("{tenant} asks for {} of `{}` in VPC {}", request.count(), request.name, request.vpc);
+    let Some(created) = ask(site, &what, operators.create_servers(as_tenant(tenant, request.clone()))).await? else {
+        return Ok(());
+    };
+    site.read_truth().await?;
+    for shown in created.servers {
+        // A repeated request returns the same servers.
+        if rental(site, &shown.id).is_some() {
+            continue;
+        }
+        let at = granted_host(site, &shown.id).with_context(|| format!("{} has no host", shown.name))?;
+        let has_image = !request.image.is_empty();
+        let granted = Rental { host: at, tenant: tenant.to_owned(), has_image, is_granted: true, ..Rental::default() };
+        site.careless.as_mut().context("a year keeps rentals")?.rentals.insert(shown.id.clone(), granted);
+        site.count("servers created");
+        site.world.tenants.servers.push(Server {
+            id: shown.id.clone(),
+            tenant: tenant.to_owned(),
+            name: shown.name.clone(),
+            batch: request.name.clone(),
+            at,
+            vpc: request.vpc.clone(),
+            group: unless_empty(&request.security_group),
+            partition: unless_empty(&request.partition),
+            is_stopped: false,
+            shown,
+        });
+    }
+    Ok(())
+}
+
+/// Tenants are not told which host the site has chosen, so the world reads that once.
+fn granted_host(site: &Site, id: &str) -> Option<usize> {
+    site.hosts.iter().position(|host| {
+        let instance = site.truth.host(&host.id).and_then(|record| record.instance.as_ref());
+        instance.is_some_and(|instance| instance.id.to_string() == id)
+    })
+}
+
+/// Tenants cannot choose hosts, so an operator labels this one for the time of the request.
+pub(super) async fn create_on(site: &mut Site, at: usize, tenant: &str, request: CreateServersRequest) -> Result<()> {
+    let operators = site.controller.operators.clone();
+    let host = site.hosts[at].name.clone();
+    let set = [(STEERING_LABEL.to_owned(), "yes".to_owned())].into();
+    let label = LabelHostRequest { host: host.clone(), set, ..Default::default() };
+    ask(site, &format!("an operator labels {host}"), operators.label_host(Request::new(label))).await?;
+    create(site, tenant, CreateServersRequest { same: STEERING_LABEL.to_owned(), ..request }).await?;
+    let removal = LabelHostRequest { host, remove: vec![STEERING_LABEL.to_owned()], ..Default::default() };
+    ask(site, "the operator removes the label", operators.label_host(Request::new(removal))).await.map(drop)
+}
+
+/// The tenant leaves even if the call fails, and repeats it in [`clean_up`].
+pub(super) async fn give_back(site: &mut Site, server: &Server, is_broken: bool) -> Result<()> {
+    if let Some(careless) = &mut site.careless {
+        careless.give_up(&server.id);
+    }
+    site.world.tenants.servers.retain(|other| other.id != server.id);
+    site.count("servers given back");
+    if !is_broken {
+        return delete(site, &server.tenant, &server.id, &format!("{} is given back", server.title())).await;
+    }
+    let issue =
+        Issue { category: IssueCategory::Hardware.into(), summary: "a GPU hangs".to_owned(), ..Default::default() };
+    let id = Some(InstanceId { value: server.id.clone() });
+    let request = as_tenant(&server.tenant, InstanceReleaseRequest { id, issue: Some(issue), ..Default::default() });
+    let forge = site.controller.forge.clone();
+    let what = format!("{} is given back as broken", server.title());
+    if ask(site, &what, forge.release_instance(request)).await?.is_some() {
+        site.world.tenants.reported_broken.insert(server.at);
+    }
+    Ok(())
+}
+
+async fn delete(site: &mut Site, tenant: &str, id: &str, what: &str) -> Result<()> {
+    let operators = site.controller.operators.clone();
+    ask(site, what, operators.delete_server(as_tenant(tenant, reference(id)))).await.map(drop)
+}
+
+/// Now and then, tenants delete the servers that they have given back and are still shown, as after a restore.
+pub(super) async fn clean_up(site: &mut Site) -> Result<()> {
+    let now = site.clock.elapsed();
+    if now < site.world.tenants.next_clean_up || site.controller.database.is_killed() {
+        return Ok(());
+    }
+    site.world.tenants.next_clean_up = now + CLEAN_UP_PERIOD;
+    for shown in list_servers(site).await? {
+        if shown.state != "terminating" && rental(site, &shown.id).is_some_and(|rental| rental.is_given_up) {
+            delete(site, &shown.tenant, &shown.id, &format!("{} gives {} back again", shown.tenant, shown.name))
+                .await?;
+        }
+    }
+    Ok(())
+}
+
+/// Notes that the tenant expects its server to go down, unless that is off already.
+fn expect_interruption(site: &mut Site, server: &Server) {
+    let is_on = site.machines.with(&site.hosts[server.at].bmc, |machine| machine.on);
+    if let Some(rental) = rental(site, &server.id) {
+        rental.wants_restart |= is_on;
+    }
+}
+
+pub(super) async fn stop(site: &mut Site, server: &Server) -> Result<()> {
+    let operators = site.controller.operators.clone();
+    let call = operators.stop_server(as_tenant(&server.tenant, reference(&server.id)));
+    if ask(site, &format!("{} is stopped", server.title()), call).await?.is_some() {
+        expect_interruption(site, server);
+        site.world.tenants.change(&server.id, |server| server.is_stopped = true);
+        site.count("servers stopped");
+    }
+    Ok(())
+}
+
+/// The tenant's system turns its own machine off.
+pub(super) fn shut_down(site: &mut Site, server: &Server) {
+    if site.hosts[server.at].system != System::Tenant {
+        return;
+    }
+    let Some(rental) = rental(site, &server.id).filter(|rental| rental.runs()) else { return };
+    rental.is_down = true;
+    site.machines.with(&site.hosts[server.at].bmc, |machine| {
+        machine.on = false;
+        machine.power_losses += 1;
+    });
+    site.world.tenants.change(&server.id, |server| server.is_stopped = true);
+}
+
+pub(super) async fn start(site: &mut Site, server: &Server) -> Result<()> {
+    let operators = site.controller.operators.clone();
+    let call = operators.start_server(as_tenant(&server.tenant, reference(&server.id)));
+    if ask(site, &format!("{} is started", server.title()), call).await?.is_some() {
+        site.world.tenants.change(&server.id, |server| server.is_stopped = false);
+    }
+    Ok(())
+}
+
+pub(super) async fn restart(site: &mut Site, server: &Server) -> Result<()> {
+    if reset(site, server, "restarted", InstancePowerRequest::default()).await? {
+        expect_interruption(site, server);
+    }
+    Ok(())
+}
+
+/// The tenant gives its system up. The machine is its own again once a new one has booted.
+pub(super) async fn reinstall(site: &mut Site, server: &Server) -> Result<()> {
+    if !rental(site, &server.id).is_some_and(|rental| rental.has_image) {
+        return Ok(());
+    }
+    let request = InstancePowerRequest { boot_with_custom_ipxe: true, ..Default::default() };
+    if !reset(site, server, "reinstalled", request).await? {
+        return Ok(());
+    }
+    if let Some(rental) = rental(site, &server.id) {
+        rental.has_booted = false;
+        rental.is_handed_over = false;
+    }
+    site.hosts[server.at].installed = None;
+    site.hosts[server.at].has_run = None;
+    site.count("servers reinstalled");
+    Ok(())
+}
+
+/// Asks for a reset, which also powers a server on. Returns whether the site has accepted that.
+async fn reset(site: &mut Site, server: &Server, verb: &str, request: InstancePowerRequest) -> Result<bool> {
+    let forge = site.controller.forge.clone();
+    let request = InstancePowerRequest { instance_id: Some(InstanceId { value: server.id.clone() }), ..request };
+    let call = forge.invoke_instance_power(as_tenant(&server.tenant, request));
+    let is_accepted = ask(site, &format!("{} is {verb}", server.title()), call).await?.is_some();
+    if is_accepted {
+        site.world.tenants.change(&server.id, |server| server.is_stopped = false);
+    }
+    Ok(is_accepted)
+}
+
+/// Changes the security group or the partition, whichever the request has.
+pub(super) async fn update(site: &mut Site, server: &Server, request: UpdateServerRequest) -> Result<()> {
+    let operators = site.controller.operators.clone();
+    let request = UpdateServerRequest { server: server.id.clone(), ..request };
+    let call = operators.update_server(as_tenant(&server.tenant, request.clone()));
+    if ask(site, &format!("{} is changed", server.title()), call).await?.is_none() {
+        return Ok(());
+    }
+    site.world.tenants.change(&server.id, |server| {
+        if let Some(group) = &request.security_group {
+            server.group = unless_empty(group);
+        }
+        if let Some(partition) = &request.partition {
+            server.partition = unless_empty(partition);
+        }
+    });
+    Ok(())
+}
