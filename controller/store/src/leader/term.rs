@@ -1,10 +1,11 @@
 //! The term of a leader, which fences the writes of all former ones.
 
+use futures_util::{FutureExt as _, TryFutureExt as _, future::BoxFuture};
 use sqlx::{Any, Transaction};
 
 use crate::{
-    error::{Result, StoreError, failed},
-    sql::SessionId,
+    error::{Result, StoreError, carried, failed},
+    sql::{AnswerWatch, SessionId},
     writer::{BEGIN_ON_SERVER, Store},
 };
 
@@ -12,11 +13,16 @@ use crate::{
 const TERM: &str = "leader";
 
 impl Store {
+    /// Waits for an answer on a writer's connection, unless it is lost.
+    async fn answer<T>(&self, doing: &'static str, answer: BoxFuture<'_, sqlx::Result<T>>) -> Result<T> {
+        AnswerWatch::of(&self.writers).wait(answer).await.map_err(failed(doing))
+    }
+
     /// Begins a write transaction, unless another controller has taken over. That one began its term in such a
     /// transaction, too, so none of a former leader can be committed after it.
     pub(crate) async fn begin_as_leader(&self, statement: &'static str) -> Result<Transaction<'static, Any>> {
         let doing = "starting a transaction";
-        let mut begun = self.writers.begin_with(statement).await.map_err(failed(doing))?;
+        let mut begun = self.answer(doing, self.writers.begin_with(statement).boxed()).await?;
         if !self.has_term(&mut begun, doing).await? {
             let fault = "another controller works on the database now".to_owned();
             return Err(StoreError::Unavailable { doing, fault });
@@ -28,14 +34,15 @@ impl Store {
     async fn has_term(&self, begun: &mut Transaction<'static, Any>, doing: &'static str) -> Result<bool> {
         let Some(term) = self.lead.term() else { return Ok(true) };
         let own = sqlx::query("SELECT 1 FROM site_notes WHERE name = $1 AND value = $2").bind(TERM).bind(&*term);
-        Ok(own.fetch_optional(&mut **begun).await.map_err(failed(doing))?.is_some())
+        Ok(self.answer(doing, own.fetch_optional(&mut **begun).boxed()).await?.is_some())
     }
 
     /// Begins a write transaction, if the session still has the lock then.
     async fn begin_as_holder(&self, session: &SessionId, doing: &'static str) -> Result<Transaction<'static, Any>> {
-        let mut begun = self.writers.begin_with(BEGIN_ON_SERVER).await.map_err(failed(doing))?;
+        let mut begun = self.answer(doing, self.writers.begin_with(BEGIN_ON_SERVER).boxed()).await?;
         // Its wait for the writers' lock may have been long enough for another controller to begin.
-        if SessionId::of_holder(&mut begun).await?.as_ref() != Some(session) {
+        let holder = self.answer(doing, SessionId::of_holder(&mut begun).map_err(carried).boxed()).await?;
+        if holder.as_ref() != Some(session) {
             return Err(StoreError::Unavailable { doing, fault: "another session has the lock".to_owned() });
         }
         Ok(begun)
@@ -48,7 +55,7 @@ impl Store {
         let _permit = self.write_permit().await?;
         let mut begun = self.begin_as_holder(session, doing).await?;
         let is_own = self.has_term(&mut begun, doing).await?;
-        begun.rollback().await.map_err(failed(doing))?;
+        self.answer(doing, begun.rollback().boxed()).await?;
         // A restored database lacks the last commits.
         self.clear_cache();
         self.in_use.forget();
@@ -62,15 +69,13 @@ impl Store {
         let doing = "taking over the database";
         let _permit = self.write_permit().await?;
         let mut begun = self.begin_as_holder(session, doing).await?;
-        sqlx::query(
+        let note = sqlx::query(
             "INSERT INTO site_notes (name, value) VALUES ($1, $2) ON CONFLICT (name) DO UPDATE SET value = excluded.value",
         )
         .bind(TERM)
-        .bind(session.name())
-        .execute(&mut *begun)
-        .await
-        .map_err(failed(doing))?;
-        begun.commit().await.map_err(failed(doing))?;
+        .bind(session.name());
+        self.answer(doing, note.execute(&mut *begun).boxed()).await?;
+        self.answer(doing, begun.commit().boxed()).await?;
         self.lead.begin_term(session.name());
         self.clear_cache();
         self.in_use.forget();

@@ -2,13 +2,16 @@
 
 use std::time::Duration;
 
-use sqlx::{AnyConnection, Connection as _, any::AnyPoolOptions};
+use sqlx::{AnyConnection, Connection as _, Executor as _, any::AnyPoolOptions};
 
 /// Time limit for a connection, or for the lock of writers.
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Time limit for checking an idle connection.
 const CHECK_TIMEOUT: Duration = Duration::from_secs(3);
+
+/// Returns a row unless a transaction was open before it, and fails within one that has failed.
+const OUTSIDE_TRANSACTION: &str = "SELECT 1 WHERE transaction_timestamp() = statement_timestamp()";
 
 pub(crate) fn postgres_pool(connections: u32) -> AnyPoolOptions {
     AnyPoolOptions::new()
@@ -17,7 +20,7 @@ pub(crate) fn postgres_pool(connections: u32) -> AnyPoolOptions {
         .test_before_acquire(false)
         .after_connect(|connection, _| Box::pin(set_up_postgres(connection)))
         .before_acquire(|connection, _| Box::pin(answers(connection)))
-        .after_release(|connection, _| Box::pin(is_reusable(connection)))
+        .after_release(|connection, _| Box::pin(is_session_reusable(connection)))
 }
 
 /// Whether an idle connection responds in time; otherwise it is replaced.
@@ -30,14 +33,22 @@ async fn answers(connection: &mut AnyConnection) -> Result<bool, sqlx::Error> {
 
 /// Whether a connection that is returned to the pool can be used again. If its COMMIT or ROLLBACK failed, it still
 /// counts as within a transaction and cannot begin another, so it is closed.
-async fn is_reusable(connection: &mut AnyConnection) -> Result<bool, sqlx::Error> {
+///
+/// After a BEGIN that failed or was given up, only the server knows of the transaction. So the server is asked, too.
+async fn is_session_reusable(connection: &mut AnyConnection) -> Result<bool, sqlx::Error> {
     // This also rolls back a dropped transaction.
-    Ok(answers(connection).await? && !connection.is_in_transaction())
+    let check = connection.execute(sqlx::raw_sql(OUTSIDE_TRANSACTION));
+    let answer = tokio::time::timeout(CHECK_TIMEOUT, check).await.map_err(|_| sqlx::Error::PoolTimedOut)??;
+    Ok(answer.rows_affected() == 1 && !connection.is_in_transaction())
 }
 
 /// The same for a file, which cannot stop responding: the next writer waits for this.
 pub(crate) async fn is_file_reusable(connection: &mut AnyConnection) -> Result<bool, sqlx::Error> {
-    if connection.is_in_transaction() { is_reusable(connection).await } else { Ok(true) }
+    if !connection.is_in_transaction() {
+        return Ok(true);
+    }
+    // This also rolls back a dropped transaction.
+    Ok(answers(connection).await? && !connection.is_in_transaction())
 }
 
 pub(crate) fn sqlite_pool(connections: u32) -> AnyPoolOptions {

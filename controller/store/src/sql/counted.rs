@@ -12,7 +12,10 @@ use sqlx::{
     any::{AnyQueryResult, AnyRow},
 };
 
-use super::interference::{CommitFate, Interference, lost};
+use super::{
+    interference::{CommitFate, Interference, lost},
+    lost_answers::AnswerWatch,
+};
 
 /// Work of a database since it was opened.
 #[derive(Debug, Default)]
@@ -69,18 +72,19 @@ pub(crate) type RowStream<'e> = stream::BoxStream<'e, Result<Either<AnyQueryResu
 pub(crate) struct Counted {
     pub(crate) inner: Transaction<'static, Any>,
     pub(crate) load: Arc<DatabaseLoad>,
+    pub(crate) answers: AnswerWatch,
 }
 
 impl Counted {
     pub(crate) fn fetch_many<'e, 'q: 'e>(&'e mut self, query: impl 'q + Execute<'q, Any>) -> RowStream<'e> {
-        let Self { inner, load } = self;
+        let Self { inner, load, answers } = self;
         if !load.count() {
             return stream::iter([Err(lost())]).boxed();
         }
         let count = |answer: &Either<AnyQueryResult, AnyRow>| {
             _ = load.rows.fetch_add(answer.is_right().into(), Ordering::Relaxed)
         };
-        inner.fetch_many(query).inspect_ok(count).boxed()
+        answers.wait_for_each(inner.fetch_many(query)).inspect_ok(count).boxed()
     }
 
     pub(crate) async fn fetch_optional<'q>(
@@ -88,7 +92,7 @@ impl Counted {
         query: impl 'q + Execute<'q, Any>,
     ) -> Result<Option<AnyRow>, Error> {
         self.load.count().then_some(()).ok_or_else(lost)?;
-        let row = self.inner.fetch_optional(query).await?;
+        let row = self.answers.wait(self.inner.fetch_optional(query)).await?;
         self.load.rows.fetch_add(row.is_some().into(), Ordering::Relaxed);
         Ok(row)
     }
@@ -97,15 +101,19 @@ impl Counted {
         &'e mut self,
         query: impl 'q + Execute<'q, Any>,
     ) -> BoxFuture<'e, Result<AnyQueryResult, Error>> {
-        if self.load.count() { self.inner.execute(query) } else { Box::pin(async { Err(lost()) }) }
+        if self.load.count() {
+            Box::pin(self.answers.wait(self.inner.execute(query)))
+        } else {
+            Box::pin(async { Err(lost()) })
+        }
     }
 
     pub(crate) async fn commit(self) -> Result<(), Error> {
         match self.load.interference.get().map(|interference| interference.commit()) {
-            None | Some(CommitFate::Answered) => self.inner.commit().await?,
+            None | Some(CommitFate::Answered) => self.answers.wait(Box::pin(self.inner.commit())).await?,
             Some(CommitFate::Refused) => return Err(lost()),
             Some(CommitFate::Unanswered) => {
-                self.inner.commit().await?;
+                self.answers.wait(Box::pin(self.inner.commit())).await?;
                 return Err(lost());
             }
         }

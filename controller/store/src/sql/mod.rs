@@ -5,6 +5,7 @@ mod connections;
 mod counted;
 mod file;
 mod interference;
+mod lost_answers;
 mod migrator;
 mod placeholders;
 mod row;
@@ -16,6 +17,7 @@ pub(crate) use connections::{TIMEOUT, is_file_reusable, postgres_pool, set_up_sq
 pub use counted::DatabaseLoad;
 pub(crate) use file::{DatabaseFile, ENDINGS, keep_private, with_ending};
 pub use interference::{CommitFate, Interference};
+pub(crate) use lost_answers::AnswerWatch;
 pub(crate) use migrator::MIGRATOR;
 pub(crate) use placeholders::{CHUNK, placeholders, rows};
 pub(crate) use row::{Row, micros, to_json};

@@ -14,6 +14,7 @@ use sqlx::{
 use super::{
     batch::{BatchRow, write_each, write_together},
     counted::{Counted, DatabaseLoad, RowStream},
+    lost_answers::AnswerWatch,
 };
 use crate::error::{Result, StoreError, carried};
 
@@ -51,10 +52,10 @@ enum WriteState {
 
 impl SharedTransaction {
     /// In a box, so that statements run on `&mut *tx.inner` as they do without it.
-    pub(crate) fn new(inner: Transaction<'static, Any>, load: &Arc<DatabaseLoad>) -> Box<Self> {
-        let (connection, state) = (Counted { inner, load: Arc::clone(load) }, WriteState::Saved);
+    pub(crate) fn new(inner: Transaction<'static, Any>, answers: AnswerWatch, load: &Arc<DatabaseLoad>) -> Box<Self> {
+        let connection = Counted { inner, load: Arc::clone(load), answers };
         let (waiting, refused) = Default::default();
-        Box::new(Self { connection, state, has_failed: false, own: None, waiting, refused })
+        Box::new(Self { connection, state: WriteState::Saved, has_failed: false, own: None, waiting, refused })
     }
 
     /// Whether a statement has failed. PostgreSQL then refuses all others, and a commit rolls everything back silently.

@@ -14,7 +14,7 @@ use super::{
 use crate::{
     error::{Result, failed},
     logins::Logins,
-    sql::{Interference, SharedTransaction},
+    sql::{AnswerWatch, Interference, SharedTransaction},
 };
 
 impl Store {
@@ -116,8 +116,10 @@ impl Store {
             Backend::Sqlite => "BEGIN",
             Backend::Postgres => "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY",
         };
-        let inner = pool.begin_with(begin).await.map_err(failed("starting a read transaction"))?;
-        Ok(self.new_tx(TxConnection::Own(SharedTransaction::new(inner, &self.load)), self.cache.load_full()))
+        let answers = AnswerWatch::of(pool);
+        let inner =
+            answers.wait(Box::pin(pool.begin_with(begin))).await.map_err(failed("starting a read transaction"))?;
+        Ok(self.new_tx(TxConnection::Own(SharedTransaction::new(inner, answers, &self.load)), self.cache.load_full()))
     }
 
     /// Interferes with all transactions from now on. For simulations; only the first call has an effect.

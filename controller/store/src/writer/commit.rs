@@ -15,7 +15,7 @@ use super::{
 use crate::{
     error::{Result, StoreError, failed},
     logins::Logins,
-    sql::{SharedTransaction, TIMEOUT},
+    sql::{AnswerWatch, SharedTransaction, TIMEOUT},
 };
 
 const BEGINNING: &str = "starting a transaction";
@@ -73,7 +73,7 @@ impl Store {
             },
             callers: Vec::new(),
             held: Vec::new(),
-            connection: SharedTransaction::new(begun, &self.load),
+            connection: SharedTransaction::new(begun, AnswerWatch::of(&self.writers), &self.load),
             cache,
             is_awaited: false,
         })

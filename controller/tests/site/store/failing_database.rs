@@ -145,6 +145,8 @@ async fn a_database_file_that_goes_away_ends_the_controller() {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Flow {
     Open,
+    /// Open until these bytes are sent in either direction. They are held back, and the flow is stalled.
+    OpenUntil(&'static str),
     Stalled,
     /// Open again for those that come from now on; the former ones stay as they are.
     Reconnected,
@@ -152,47 +154,65 @@ enum Flow {
 
 /// A proxy before a PostgreSQL server that can fall silent without closing anything.
 struct Proxy {
-    port: u16,
+    /// The database's URL through the proxy.
+    url: String,
     flow: watch::Sender<Flow>,
 }
 
 impl Proxy {
-    async fn start(server: String) -> Self {
+    async fn start(database: &Database) -> Self {
+        let (server, name) = database.url.rsplit_once('@').unwrap().1.split_once('/').unwrap();
+        let server = server.to_owned();
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let port = listener.local_addr().unwrap().port();
         let (flow, seen) = watch::channel(Flow::Open);
+        let shared = flow.clone();
         tokio::spawn(async move {
             while let Ok((client, _)) = listener.accept().await {
                 let came_late = *seen.borrow() == Flow::Reconnected;
                 let server = TcpStream::connect(&server).await.unwrap();
                 let (client_reads, client_writes) = client.into_split();
                 let (server_reads, server_writes) = server.into_split();
-                tokio::spawn(pass(client_reads, server_writes, seen.clone(), came_late));
-                tokio::spawn(pass(server_reads, client_writes, seen.clone(), came_late));
+                tokio::spawn(pass(client_reads, server_writes, shared.clone(), came_late));
+                tokio::spawn(pass(server_reads, client_writes, shared.clone(), came_late));
             }
         });
-        Self { port, flow }
+        Self { url: format!("postgres://postgres@127.0.0.1:{port}/{name}"), flow }
+    }
+
+    /// Waits until the flow is stalled, and then lets only new connections through.
+    async fn reconnect_when_stalled(&self) {
+        eventually("the flow to stall", async || *self.flow.borrow() == Flow::Stalled).await;
+        self.flow.send_replace(Flow::Reconnected);
     }
 }
 
 async fn pass(
     mut from: impl AsyncReadExt + Unpin,
     mut to: impl AsyncWriteExt + Unpin,
-    mut flow: watch::Receiver<Flow>,
+    flow: watch::Sender<Flow>,
     came_late: bool,
 ) {
     if came_late {
         let _ = copy(&mut from, &mut to).await;
         return;
     }
+    let mut seen = flow.subscribe();
+    let is_open = |flow: &Flow| matches!(flow, Flow::Open | Flow::OpenUntil(_));
     let mut bytes = [0; 16_384];
     while let Ok(read @ 1..) = from.read(&mut bytes).await {
-        if flow.wait_for(|flow| *flow == Flow::Open).await.is_err() || to.write_all(&bytes[..read]).await.is_err() {
+        let now = *flow.borrow();
+        if let Flow::OpenUntil(text) = now
+            && String::from_utf8_lossy(&bytes[..read]).contains(text)
+        {
+            flow.send_replace(Flow::Stalled);
+        }
+        if seen.wait_for(is_open).await.is_err() || to.write_all(&bytes[..read]).await.is_err() {
             return;
         }
     }
     // Not even the end of a connection gets through.
-    let _ = flow.wait_for(|flow| *flow == Flow::Open).await;
+    let _ = seen.wait_for(is_open).await;
 }
 
 /// Sessions that have the controller's lock in this database.
@@ -210,11 +230,9 @@ async fn holders(connection: &mut AnyConnection) -> Vec<i64> {
 async fn needs_postgres_a_server_that_was_silent_ends_no_controller() {
     for after in [Flow::Open, Flow::Reconnected] {
         let database = Database::postgres().await;
-        let (address, name) = database.url.rsplit_once('@').unwrap().1.split_once('/').unwrap();
-        let proxy = Proxy::start(address.to_owned()).await;
+        let proxy = Proxy::start(&database).await;
         let dir = testbed::test_dir();
-        let url = format!("postgres://postgres@127.0.0.1:{}/{name}", proxy.port);
-        let config = Config { database: url, ..config(dir.path(), "") };
+        let config = Config { database: proxy.url.clone(), ..config(dir.path(), "") };
         let daemon = start(dir.path(), config).await;
         let mut direct = AnyConnection::connect(&database.url).await.unwrap();
         let former = holders(&mut direct).await;
@@ -236,13 +254,89 @@ async fn needs_postgres_a_server_that_was_silent_ends_no_controller() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs PostgreSQL"]
+async fn needs_postgres_a_write_on_a_silent_connection_keeps_no_controller_from_its_lock() {
+    let database = Database::postgres().await;
+    let proxy = Proxy::start(&database).await;
+    let dir = testbed::test_dir();
+    let daemon = start(dir.path(), Config { database: proxy.url.clone(), ..config(dir.path(), "") }).await;
+    let mut direct = AnyConnection::connect(&database.url).await.unwrap();
+    let former = holders(&mut direct).await;
+
+    // Only writers begin with this, and the health check writes if nobody else does.
+    proxy.flow.send_replace(Flow::OpenUntil("pg_advisory_xact_lock"));
+    proxy.reconnect_when_stalled().await;
+    eventually("the lock to be taken again", async || {
+        let now = holders(&mut direct).await;
+        now.len() == 1 && now != former && report(&daemon.address).await.is_ok()
+    })
+    .await;
+    daemon.stop().await;
+}
+
+/// Silences all connections when a store's first write comes to this text, and expects the next write to succeed.
+async fn a_write_is_given_up_at(text: &'static str) {
+    let database = Database::postgres().await;
+    let proxy = Proxy::start(&database).await;
+    let store = Store::open(&proxy.url).await.unwrap();
+    proxy.flow.send_replace(Flow::OpenUntil(text));
+    let write = timeout(Duration::from_secs(60), note(&store, "unanswered"));
+    let (ended, ()) = tokio::join!(write, proxy.reconnect_when_stalled());
+    let refusal = ended.expect(text).expect_err(text);
+    assert!(refusal.retryable() && refusal.to_string().contains("there is no answer"), "{text}: {refusal}");
+    eventually("a write to succeed", async || note(&store, "new").await.is_ok()).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
+async fn needs_postgres_a_lost_answer_stops_no_later_write() {
+    tokio::join!(
+        // The first write reads the site into memory.
+        a_write_is_given_up_at("READ ONLY"),
+        a_write_is_given_up_at("FROM vpcs"),
+        a_write_is_given_up_at("pg_advisory_xact_lock"),
+        a_write_is_given_up_at("unanswered"),
+        a_write_is_given_up_at("COMMIT"),
+    );
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
+async fn needs_postgres_a_slow_statement_is_not_given_up() {
+    let database = Database::postgres().await;
+    let store = Store::open(&database.url).await.unwrap();
+    let mut direct = AnyConnection::connect(&database.url).await.unwrap();
+    let slow_commits = "CREATE FUNCTION slow() RETURNS trigger LANGUAGE plpgsql \
+         AS 'BEGIN PERFORM pg_sleep(15); RETURN NULL; END'; \
+         CREATE CONSTRAINT TRIGGER slow AFTER INSERT ON site_notes INITIALLY DEFERRED \
+         FOR EACH ROW EXECUTE FUNCTION slow()";
+    sqlx::raw_sql(slow_commits).execute(&mut direct).await.unwrap();
+    note(&store, "slow").await.unwrap();
+    assert_eq!(store.read().await.unwrap().site_note("test").await.unwrap().as_deref(), Some("slow"));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
+async fn needs_postgres_a_write_that_did_not_get_the_writers_lock_stops_no_later_one() {
+    let database = Database::postgres().await;
+    let store = Store::open(&database.url).await.unwrap();
+    let mut direct = AnyConnection::connect(&database.url).await.unwrap();
+    sqlx::raw_sql("BEGIN; SELECT pg_advisory_xact_lock(7237117975334838630)").execute(&mut direct).await.unwrap();
+    let refusal = note(&store, "lost").await.unwrap_err();
+    assert!(refusal.retryable(), "{refusal}");
+    sqlx::raw_sql("ROLLBACK").execute(&mut direct).await.unwrap();
+    // The pool's connections take turns.
+    for _ in 0..4 {
+        note(&store, "new").await.unwrap();
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn needs_postgres_a_controller_whose_lock_was_taken_ends() {
     let database = Database::postgres().await;
-    let (address, name) = database.url.rsplit_once('@').unwrap().1.split_once('/').unwrap();
-    let proxy = Proxy::start(address.to_owned()).await;
+    let proxy = Proxy::start(&database).await;
     let dir = testbed::test_dir();
-    let url = format!("postgres://postgres@127.0.0.1:{}/{name}", proxy.port);
-    let daemon = start(dir.path(), Config { database: url, ..config(dir.path(), "") }).await;
+    let daemon = start(dir.path(), Config { database: proxy.url.clone(), ..config(dir.path(), "") }).await;
     let mut direct = AnyConnection::connect(&database.url).await.unwrap();
     proxy.flow.send(Flow::Stalled).unwrap();
     let former = holders(&mut direct).await;
