@@ -42,6 +42,7 @@ purpose("silence", "HeartbeatTimeout");
 purpose("planned_work", ["Maintenance", "HostUpdateInProgress"]);
 purpose("tenant_issue", "TenantReportedIssue");
 purpose("unclean_port", "IbCleanupPending");
+purpose("fenced_dpu", "NeverGivenVersion");
 
 // Classifications. Agents and monitors report these names, so add your own beside them.
 purpose("out_of_service", "PreventAllocations");

@@ -58,6 +58,8 @@ fn a_purpose_that_nothing_has_is_a_warning() {
         ("", "no state has the purpose `in_use`", true),
         ("", "no state has the purpose `free`", false),
         ("", "no probe has the purpose `tenant_issue`", true),
+        ("", "no probe has the purpose `fenced_dpu`", true),
+        (r#"probe("NeverGivenVersion");"#, "no probe has the purpose `fenced_dpu`", false),
         ("", "no classification has the purpose `holds_host`", true),
         (r#"purpose("tenant_issue", "Complaint");"#, "no probe has the purpose `tenant_issue`", false),
         (r#"purpose("deletion", []);"#, "no state has the purpose `deletion`", false),

@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use agent::Probe;
 use anyhow::{Context as _, Result};
 use proto::{
     common::VpcPrefixId,
@@ -122,7 +123,7 @@ async fn has_settled(controller: &Channel, host: &Host, purpose: Purpose) -> boo
     let is_current = |dpu: &DpuStatus| {
         dpu.applied_network_config_version == dpu.desired_network_config_version
             && dpu.applied_instance_network_config_version == dpu.desired_instance_network_config_version
-            && dpu.alerts.iter().all(|alert| alert.probe != "PostConfigCheckWait")
+            && dpu.alerts.iter().all(|alert| alert.probe != Probe::PostConfigCheckWait.id())
     };
     let is_there = |host: HostSummary| host.purposes.iter().any(|name| name == purpose.name());
     detail.dpus.iter().all(is_current)

@@ -130,6 +130,8 @@ purposes! {
     TenantIssue, "tenant_issue", Probe, ["TenantReportedIssue"];
     /// The controller refuses an allocation with this alert while an InfiniBand port may be in a partition.
     UncleanPort, "unclean_port", Probe, ["IbCleanupPending"];
+    /// The controller raises this alert for a DPU that runs a version which the site never gave.
+    FencedDpu, "fenced_dpu", Probe, ["NeverGivenVersion"];
     /// The controller names it for an unclean port, and in the web page's command for maintenance.
     OutOfService, "out_of_service", Classification, ["PreventAllocations"];
     /// The controller gives it to the alert of a fenced DPU, so that the pack's gates hold the host.

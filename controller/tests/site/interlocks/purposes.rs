@@ -9,7 +9,7 @@ use proto::{
 use tonic::Request;
 
 use super::{RENTED, activate_changed, hold, reach, rent, settle};
-use crate::support::{ManagedSite, allocation_without_dpus, host, settings, shipped_pack};
+use crate::support::{ManagedSite, allocation_without_dpus, dpu, healthy, host, settings, shipped_pack};
 
 const IN_USE: &str = r#"purpose("in_use", "Assigned/Ready");"#;
 const FORWARDER: &str = r#"state("Assigned/Ready").legacy().no_sla().go("Assigned/InUse");"#;
@@ -47,6 +47,33 @@ async fn the_shipped_name_the_purpose_and_the_views_each_protect_a_tenant_alone(
         activate_changed(&site, |files| edit(files, &stray)).await;
         settle(&site, 1).await;
         assert_eq!(hold(&site, 1).await.as_deref(), Some("budget: redfish.power_off"), "{state} {declaration}");
+    }
+}
+
+#[tokio::test]
+async fn a_pack_names_the_alert_of_a_fenced_dpu_and_cannot_take_it_away() {
+    for (declaration, probe) in [
+        (r#"probe("Foreign"); purpose("fenced_dpu", "Foreign");"#, "Foreign"),
+        (r#"purpose("fenced_dpu", []);"#, "NeverGivenVersion"),
+        ("", "NeverGivenVersion"),
+    ] {
+        let site = ManagedSite::start(1, "Ready").await;
+        activate_changed(&site, |files| {
+            replace(files, r#"probe("NeverGivenVersion");"#, "");
+            replace(files, r#"purpose("fenced_dpu", "NeverGivenVersion");"#, declaration);
+        })
+        .await;
+        let fenced = dpu(1, 0);
+        let network_config_version = Some("V70-T1733950583707475".to_owned());
+        let status = forge::DpuNetworkStatus { network_config_version, ..healthy(&fenced) };
+        site.forge.record_dpu_network_status(Request::new(status)).await.unwrap();
+
+        let refusal = site.config(&fenced).await.unwrap_err();
+        assert!(refusal.message().contains("which this site never gave"), "{refusal}");
+        let reports = site.store.read().await.unwrap().health_reports(&fenced).await.unwrap();
+        let mut alerts = reports.iter().flat_map(|applied| &applied.report.alerts);
+        let alert = alerts.find(|alert| alert.id == probe).expect(declaration);
+        assert_eq!(alert.classifications, ["PreventAllocations", "PreventHostStateChanges"]);
     }
 }
 

@@ -60,7 +60,7 @@ impl Operations {
             && let Some(found) = poll.running.never_assigned(&self.store, dpu, record, Timestamp::now())
         {
             let mut tx = self.begin_even_if_paused(caller).await?;
-            fence(&mut tx, dpu, &found, self.queries.fencing_classifications(record)).await?;
+            fence(&mut tx, dpu, &found, record, &self.queries).await?;
             tx.commit().await?;
             held = Some(found);
         }

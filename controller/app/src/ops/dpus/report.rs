@@ -57,7 +57,7 @@ impl Operations {
             return Err(self.unknown_dpu(&dpu.id, runs).await);
         }
         if let Some(held) = held {
-            fence(&mut tx, dpu, &held, self.queries.fencing_classifications(record)).await?;
+            fence(&mut tx, dpu, &held, record, &self.queries).await?;
         }
         note_answer(&mut tx, record, &observation).await?;
         tx.put_observation(&observation).await?;

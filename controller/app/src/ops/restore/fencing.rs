@@ -5,10 +5,11 @@ use std::net::IpAddr;
 
 use fleet::{AppliedReport, ApplyMode, Dpu, FindingId, HELD_SOURCE, HeldVersions, HostRecord, InstanceId, Observation};
 use proto::{ConfigVersion, MachineId};
+use rules::Purpose;
 use store::{Store, StoreError, Tx};
 use types::{HealthAlert, HealthReport, Timestamp};
 
-use crate::ops::error::OpError;
+use crate::{ops::error::OpError, rule_packs::RuleQueries};
 
 /// The versions that a DPU reports as running.
 #[derive(Debug, Clone, Copy, Default)]
@@ -52,21 +53,22 @@ fn is_foreign(observed: ConfigVersion, desired: ConfigVersion) -> bool {
     observed != desired && observed.number() >= desired.number()
 }
 
-/// Fences a DPU at what it runs, and raises an alert with the `classifications` of the host's rules.
+/// Fences a DPU at what it runs, and raises an alert with the probe and classifications of the host's rules.
 pub(in crate::ops) async fn fence(
     tx: &mut Tx,
     dpu: &Dpu,
     held: &HeldVersions,
-    classifications: Vec<String>,
+    record: &HostRecord,
+    queries: &RuleQueries,
 ) -> Result<(), StoreError> {
     tx.hold(&dpu.id, held).await?;
     let alert = HealthAlert {
-        id: "NeverGivenVersion".to_owned(),
+        id: queries.rules().of(record).purposes().name_to_raise(Purpose::FencedDpu).to_owned(),
         target: Some(describe_versions(held)),
         in_alert_since: Some(held.since),
         message: why(&dpu.name, held),
         tenant_message: None,
-        classifications,
+        classifications: queries.fencing_classifications(record),
     };
     let report = HealthReport {
         source: HELD_SOURCE.to_owned(),
