@@ -208,8 +208,9 @@ impl RulePacks {
         };
         let active = self.rules.current();
         // A purpose that the active pack lacks too says nothing about this change.
-        let missing_before: Vec<String> = active.missing_purposes().iter().map(ToString::to_string).collect();
+        let missing_before = active.missing_purposes();
         doubts.retain(|doubt| !missing_before.contains(doubt));
+        let doubts: Vec<String> = doubts.iter().map(ToString::to_string).collect();
         let (onto, onto_tests) = proposal.onto.split_once('+').unwrap_or((&proposal.onto, ""));
         if !active.hash().starts_with(onto) && active.hash() != rules.hash() {
             let why = format!(

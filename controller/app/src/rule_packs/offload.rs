@@ -2,7 +2,7 @@
 
 use std::{sync::Arc, thread, time::Duration};
 
-use rules::{LoadOptions, RuleSet};
+use rules::{Diagnostic, LoadOptions, RuleSet};
 use store::PackFile;
 use tokio::{sync::oneshot, time::timeout};
 
@@ -65,17 +65,20 @@ pub(super) async fn foresee(active: Arc<RuleSet>, new: Arc<RuleSet>) -> Vec<Stri
 }
 
 /// Decides a pack's invariants with the site's times and limits. Returns the warnings.
-pub(super) fn prove(rules: &RuleSet) -> Result<Vec<String>, RejectedPack> {
+pub(super) fn prove(rules: &RuleSet) -> Result<Vec<Diagnostic>, RejectedPack> {
     let proofs = Proofs::unless_shipped(rules);
     proofs.check(rules).map_err(|violated| RejectedPack {
         why: format!("the pack violates {} of its invariants", violated.diagnostics.len()),
         faults: draw_faults(&violated, false),
     })?;
-    Ok(proofs.warnings().iter().map(ToString::to_string).collect())
+    Ok(proofs.warnings())
 }
 
 /// Loads a pack, runs its own tests, and decides its invariants. Returns it with its warnings.
-pub(super) async fn examine(files: &[PackFile], options: &LoadOptions) -> Result<(RuleSet, Vec<String>), RejectedPack> {
+pub(super) async fn examine(
+    files: &[PackFile],
+    options: &LoadOptions,
+) -> Result<(RuleSet, Vec<Diagnostic>), RejectedPack> {
     let (files, options) = (files.to_vec(), options.clone());
     let examined = offload("loading and testing the pack", move || {
         let rules = compile(&files, &options).map_err(|faults| {

@@ -125,7 +125,8 @@ impl SiteFile {
                     faults.add_at_field(&fault.field, fault.to_string());
                 }
             }
-            let (skus, attestation) = (skus::read(root), measured_boot::read(root, directory(file)));
+            let skus = skus::read(root);
+            let attestation = measured_boot::read(root, directory(file));
             let validation = validation::read(root, &skus);
             Self { network, hosts: specs, skus, infiniband: infiniband::read(root), attestation, validation }
         })

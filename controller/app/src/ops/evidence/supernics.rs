@@ -57,10 +57,11 @@ impl Operations {
                 let verdict = Verdict::of(record, policy).filter(|_| BootRecord::of(record).has_current_evidence());
                 verdict.is_some_and(|verdict| verdict.distrust().is_none() || verdict.never_had_tpm())
             });
-        let lease = act::lease(order, IMAGE, order.limit, Timestamp::now()).ok();
-        let lease = lease.filter(|_| {
-            is_trusted && has_no_tenant(record, &self.queries.rules().of(record)) && self.store.paused_since().is_none()
-        })?;
+        let is_paused = self.store.paused_since().is_some();
+        if !is_trusted || is_paused || !has_no_tenant(record, &self.queries.rules().of(record)) {
+            return None;
+        }
+        let lease = act::lease(order, IMAGE, order.limit, Timestamp::now()).ok()?;
         Some((WorkOrder { lease: Some(lease), ..order.clone() }, goal))
     }
 
@@ -78,7 +79,8 @@ impl Operations {
         }
         let others = self.store.cached().await?.all();
         let mut tx = self.begin(caller).await?;
-        let (record, now) = (tx.host_record(id).await?, Timestamp::now());
+        let record = tx.host_record(id).await?;
+        let now = Timestamp::now();
         let open = self.supernic_order(&record).filter(|(order, _)| order.id.to_string() == report.order);
         let ended = || OpError::FailedPrecondition(format!("that order of {} has ended", record.host.name));
         let ((order, goal), mut locks) = (open.ok_or_else(ended)?, LOCKS.read_or_default(&record)?);

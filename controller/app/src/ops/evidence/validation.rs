@@ -37,11 +37,13 @@ const MAX_OUTPUTS: usize = 2;
 impl Operations {
     /// Begins the run of an order that the image takes, unless it has begun.
     pub(super) async fn begin_run(&self, tx: &mut Tx, record: &HostRecord, order: &WorkOrder) -> Result<(), OpError> {
-        let (id, now) = (order.id.to_string(), Timestamp::now());
+        let id = order.id.to_string();
+        let now = Timestamp::now();
         if RUN.read(record)?.is_some_and(|last| last.value.id == id) {
             return Ok(());
         }
-        let (mut summary, waivers) = (RunSummary::for_order(record, &id), WAIVERS.read(record)?);
+        let mut summary = RunSummary::for_order(record, &id);
+        let waivers = WAIVERS.read(record)?;
         let tests = summary.tests(record, self.queries.switches());
         summary.planned_secs = tests.iter().map(|test| test.timeout_secs).sum();
         let waived = |test: &Test| {
@@ -68,7 +70,8 @@ impl Operations {
         order: &WorkOrder,
     ) -> Result<forge::forge_agent_control_response::MachineValidation, OpError> {
         let record = self.host_record(order.host.as_str()).await?;
-        let (summary, waivers) = (RunSummary::for_order(&record, &order.id.to_string()), WAIVERS.of(&record));
+        let summary = RunSummary::for_order(&record, &order.id.to_string());
+        let waivers = WAIVERS.of(&record);
         let mut tests = summary.tests(&record, self.queries.switches());
         tests.retain(|test| waivers.as_ref().is_none_or(|waivers| !waivers.value.contains_key(&test.name)));
         // NICo's words.
@@ -87,7 +90,8 @@ impl Operations {
     }
 
     fn test_order(&self, test: Test) -> TestOrder {
-        let (kind, timeout_secs) = (test.kind.name().to_owned(), test.timeout_secs);
+        let kind = test.kind.name().to_owned();
+        let timeout_secs = test.timeout_secs;
         let mut order =
             TestOrder { name: test.name, kind, timeout_secs, arguments: test.arguments, ..Default::default() };
         match test.kind {
@@ -148,7 +152,8 @@ impl Operations {
     pub async fn waive_test(&self, caller: &Caller, request: &site::WaiveTestRequest) -> Result<(), OpError> {
         caller.require(Permission::Operate)?;
         let mut tx = self.begin(caller).await?;
-        let (host, test) = (crate::ops::names::stored_host(&mut tx, &request.host).await?, request.test.trim());
+        let host = crate::ops::names::stored_host(&mut tx, &request.host).await?;
+        let test = request.test.trim();
         let mut waivers = WAIVERS.read_or_default(&tx.host_record(&host.id).await?)?;
         if request.withdraw {
             waivers
@@ -174,13 +179,15 @@ impl Operations {
         record: &HostRecord,
         asked: &Request,
     ) -> Result<(), OpError> {
-        let (only, host) = (asked.argument("test").map(str::trim), &record.host);
+        let only = asked.argument("test").map(str::trim);
+        let host = &record.host;
         let rules = self.queries.rules().of(record);
         if let Some(test) = only {
             self.check_test_name(test)?;
             if !rules.is_for(Purpose::Free, &record.life.state) {
                 let free = rules.first_state_for(Purpose::Free).map_or("free", |state| state.as_str());
-                let (name, state) = (&host.name, &record.life.state);
+                let name = &host.name;
+                let state = &record.life.state;
                 return Err(OpError::FailedPrecondition(format!(
                     "{name} is in {state}: only a {free} host runs a single test"
                 )));

@@ -50,7 +50,8 @@ impl Operations {
         } else {
             tx.remove_finding(&record.host.id, rules::Attestation::clear_refused).await?;
         }
-        let (mut hardware, now) = (stored_hardware(tx, record).await?.unwrap_or_default(), Timestamp::now());
+        let mut hardware = stored_hardware(tx, record).await?.unwrap_or_default();
+        let now = Timestamp::now();
         faults.extend::<Vec<_>>(match report {
             Some([]) if hardware.inventory.is_none() && hardware.disks.all().is_empty() => {
                 vec!["no disk was found, and no inventory says that the host has none".to_owned()]
@@ -97,12 +98,11 @@ impl Operations {
 
     /// Why the TPM may still have a tenant's keys, at a site that clears it.
     fn tpm_fault(&self, report: Option<&TpmClearing>, cleaning: &mut Cleaning) -> Option<String> {
-        let Some(report) = report.filter(|_| self.settings.wipe.clear_tpm) else {
-            return self
-                .settings
-                .wipe
-                .clear_tpm
-                .then(|| "the discovery image clears no TPM: build it again".to_owned());
+        if !self.settings.wipe.clear_tpm {
+            return None;
+        }
+        let Some(report) = report else {
+            return Some("the discovery image clears no TPM: build it again".to_owned());
         };
         let done = ["cleared", "absent"].into_iter().find(|result| *result == report.result);
         done.unwrap_or("locked").clone_into(&mut cleaning.tpm);
@@ -171,7 +171,8 @@ impl Operations {
         caller.require(Permission::Operate)?;
         let name = short_text("disk", request.disk.trim())?;
         let mut tx = self.begin(caller).await?;
-        let (host, now) = (crate::ops::names::stored_host(&mut tx, &request.host).await?, Timestamp::now());
+        let host = crate::ops::names::stored_host(&mut tx, &request.host).await?;
+        let now = Timestamp::now();
         let mut hardware = tx.hardware(&host.id).await?.unwrap_or_default();
         let Some(disk) = hardware.forget_disk(&name) else {
             let known = shortened(hardware.disks.all().iter().rev().map(|known| disk_name(&known.disk)).collect());

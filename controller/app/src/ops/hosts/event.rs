@@ -59,7 +59,8 @@ impl Operations {
         if let Some(run) = arguments.remove("run") {
             let life = tx.life(&host.id).await?;
             if run != life.version.to_string() {
-                let (state, run) = (life.state.to_string(), types::excerpt(&run));
+                let state = life.state.to_string();
+                let run = types::excerpt(&run);
                 return Err(OpError::StaleEvent { host: host.name, state, version: life.version, run });
             }
         }
@@ -148,7 +149,8 @@ async fn record_event(
         return Err(OpError::InvalidArgument(format!("event `{}` {error}", event.kind)));
     }
     if event.kind == EventKind::UpgradeFailed && !reads_failed_update(&queries.rules().of(&record), &record) {
-        let (name, state) = (&record.host.name, &record.life.state);
+        let name = &record.host.name;
+        let state = &record.life.state;
         return Err(OpError::FailedPrecondition(format!("{name} waits for no firmware update in state {state}")));
     }
     let is_result = matches!(event.kind, EventKind::Cleaned | EventKind::Validated);
@@ -163,7 +165,8 @@ async fn record_event(
         }
         Some((order, _)) => act::work_is_done(tx, order, event.at).await,
         None if is_result && !is_wanted() => {
-            let (name, kind) = (&record.host.name, event.kind);
+            let name = &record.host.name;
+            let kind = event.kind;
             return Err(OpError::FailedPrecondition(format!("{name} has no open work order whose result is `{kind}`")));
         }
         None => tx.put_event(machine, event).await,
@@ -215,7 +218,8 @@ async fn end_work(
         return Ok(());
     }
     let short = types::excerpt(action);
-    let (name, state) = (&record.host.name, &record.life.state);
+    let name = &record.host.name;
+    let state = &record.life.state;
     let error = format!("no work `{}` of {name} is open in state {state}", short.escape_default());
     Err(OpError::FailedPrecondition(error))
 }

@@ -86,7 +86,10 @@ impl Operations {
 
     /// Warnings by host. The file is read again, because the operator may have corrected it first.
     async fn undone_by_site_file(&self, corrected: &[Correction]) -> HashMap<String, String> {
-        let Some(path) = self.settings.site_file.clone().filter(|_| !corrected.is_empty()) else {
+        if corrected.is_empty() {
+            return HashMap::new();
+        }
+        let Some(path) = self.settings.site_file.clone() else {
             return HashMap::new();
         };
         if let Ok(Ok(file)) = tokio::task::spawn_blocking(move || SiteFile::read(path)).await {
@@ -106,7 +109,8 @@ impl Operations {
         // Nothing is written if these are refused.
         plan_expected(&self.store, expected).await?;
         let rules_of = |record: &HostRecord| self.queries.rules().of(record);
-        let (changes, network) = (self.changes(caller)?, self.rollouts.network());
+        let changes = self.changes(caller)?;
+        let network = self.rollouts.network();
         let network = network.as_deref();
         let (mut tx, site) = changes.begin_alone().await?;
         // A host can have been deleted since its description was checked.

@@ -35,7 +35,8 @@ impl Operations {
         if request.name.trim() != request.name || request.name.contains(ScopedName::SEPARATOR) {
             return Err(invalid_field("name", "must have no `@`, and no space at an end"));
         }
-        let (site, mut tenant) = (self.store.cached().await?, Tenant::new(request.name, Timestamp::now()));
+        let site = self.store.cached().await?;
+        let mut tenant = Tenant::new(request.name, Timestamp::now());
         let mut tx = self.begin(caller).await?;
         if tx.tenant(&tenant.name).await?.is_some() {
             let error =
@@ -262,7 +263,8 @@ async fn add_blocks(tx: &mut Tx, tenant: &mut Tenant, field: &str, texts: &[Stri
     if tenant.blocks.len() + texts.len() > MAX_ENTRIES {
         return Err(invalid_field(field, format_args!("more than {MAX_ENTRIES} blocks")));
     }
-    let (mut others, mut vpcs) = (tx.tenants().await?, tx.vpcs().await?);
+    let mut others = tx.tenants().await?;
+    let mut vpcs = tx.vpcs().await?;
     others.retain(|other| other.name != tenant.name);
     vpcs.retain(|vpc| vpc.tenant != tenant.name);
     for text in texts {
@@ -305,8 +307,11 @@ async fn edit_tenant(
 
 /// Something that keeps a tenant from being deleted.
 fn belonging(site: &SiteCache, name: &str) -> Option<String> {
-    let (hosts, tokens) = (hosts_of(site, &TenantName::new(name)), site.api_tokens.all());
-    let (partitions, services, networks) = (site.partitions.all(), site.services.all(), site.networks());
+    let hosts = hosts_of(site, &TenantName::new(name));
+    let tokens = site.api_tokens.all();
+    let partitions = site.partitions.all();
+    let services = site.services.all();
+    let networks = site.networks();
     let instances = hosts.iter().filter_map(|host| host.instance.as_ref()).map(|one| format!("instance {}", one.id));
     let vpcs = networks.vpcs().filter(|one| one.tenant == name).map(|one| format!("VPC `{}`", one.name));
     let groups = networks.groups().filter(|one| one.tenant == name).map(|one| format!("security group `{}`", one.name));
@@ -324,7 +329,8 @@ fn describe(tenant: &Tenant) -> String {
 }
 
 fn view(site: &SiteCache, tenant: &Tenant) -> tenants::Tenant {
-    let (records, mut hosts) = (hosts_of(site, &TenantName::new(&tenant.name)), HashMap::new());
+    let records = hosts_of(site, &TenantName::new(&tenant.name));
+    let mut hosts = HashMap::new();
     for instance in records.iter().filter_map(|record| record.instance.as_ref()) {
         *hosts.entry(type_of(instance).to_owned()).or_default() += 1;
     }

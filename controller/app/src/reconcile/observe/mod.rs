@@ -101,7 +101,7 @@ impl Questions {
     /// The hold on a host that needs facts from a BMC which may be another machine's, or an unknown tenant's. Even a read
     /// replaces a factory password.
     pub(super) fn hold(&self, context: &Context, record: &HostRecord) -> Option<Hold> {
-        let risk = unknown_tenant_risk(record, context.store.undeclared_since()).filter(|_| !self.is_empty());
+        let risk = if self.is_empty() { None } else { unknown_tenant_risk(record, context.store.undeclared_since()) };
         let doubt = || self.in_doubt(record).iter().find_map(|machine| doubt(record, machine));
         let cause = risk.or_else(|| doubt().map(|doubt| Cause::OtherMachine(doubt.to_string())))?;
         Some(Hold { action: "reads of the BMC", cause })

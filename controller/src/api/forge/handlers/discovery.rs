@@ -60,7 +60,8 @@ pub(super) async fn machine_validation_completed(
 ) -> ForgeResult<forge::MachineValidationCompletedResponse> {
     let (caller, request) = service.split(request);
     let id = parse_machine("machine_id", request.machine_id.as_ref())?;
-    let (validation, error) = (request.validation_id.as_ref(), request.machine_validation_error.as_deref());
+    let validation = request.validation_id.as_ref();
+    let error = request.machine_validation_error.as_deref();
     let done = service.ops.image_validated(&caller, &id, validation, error).await;
     respond(done.map(|()| forge::MachineValidationCompletedResponse {}))
 }
@@ -81,7 +82,8 @@ pub(super) async fn report_image_status(
     request: Request<forge::ImageStatusRequest>,
 ) -> ForgeResult<forge::ImageStatusResponse> {
     let (caller, request) = service.split(request);
-    let (id, status) = (parse_machine("machine_id", request.machine_id.as_ref())?, request.status.unwrap_or_default());
+    let id = parse_machine("machine_id", request.machine_id.as_ref())?;
+    let status = request.status.unwrap_or_default();
     respond(service.ops.report_image_status(&caller, &id, &status).await.map(|()| forge::ImageStatusResponse {}))
 }
 
