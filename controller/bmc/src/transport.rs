@@ -18,9 +18,11 @@ use reqwest::{
     header::{self, HeaderMap},
 };
 use serde_json::Value;
+use types::Timestamp;
 
 use crate::{
     Access, BmcError, Gate, KeyStore, Secret,
+    in_process::{InProcessBmcs, InProcessCall, InProcessReply},
     login::Logins,
     tls::{self, KeyVerifier},
     vendors::{VendorTables, VendorTablesError},
@@ -74,6 +76,7 @@ pub struct Redfish {
     unknown_is_generic: bool,
     /// The only BMCs that are called, as `scheme://host:port`; `None` for all.
     simulated: Option<Arc<std::collections::HashSet<String>>>,
+    in_process: Option<Arc<dyn InProcessBmcs>>,
     pub(crate) vendor_tables: VendorTables,
 }
 
@@ -142,6 +145,7 @@ impl Redfish {
             gate: settings.gate.clone(),
             unknown_is_generic: false,
             simulated: None,
+            in_process: None,
             vendor_tables: VendorTables::built_in()?,
         })
     }
@@ -156,6 +160,12 @@ impl Redfish {
     #[must_use]
     pub fn only_reaching(self, simulated: impl IntoIterator<Item = String>) -> Self {
         Self { simulated: Some(Arc::new(simulated.into_iter().collect())), ..self }
+    }
+
+    /// Reads resources from a simulation. Every other request fails, so nothing reaches the network.
+    #[must_use]
+    pub fn in_process(self, bmcs: Arc<dyn InProcessBmcs>) -> Self {
+        Self { in_process: Some(bmcs), gate: Gate::new(|| false), ..self }
     }
 
     /// Sends requests over TLS only to BMCs whose keys this store trusts. With a CA, that decides instead.
@@ -215,7 +225,18 @@ impl Redfish {
         let connection = self.connection(&base).map_err(|why| BmcError::BadAddress { bmc: name.clone(), why })?;
         let (logins, sessions) = (self.logins.clone(), self.sessions.clone());
         let wire = Wire { connection, logins, sessions, access: access.clone() };
-        Ok(Call { redfish: self, access, wire, base, name, doing, new_password: "", read: Mutex::default() })
+        let in_process = self.in_process.clone().map(InProcessCall::new);
+        Ok(Call {
+            redfish: self,
+            access,
+            wire,
+            in_process,
+            base,
+            name,
+            doing,
+            new_password: "",
+            read: Mutex::default(),
+        })
     }
 }
 
@@ -224,6 +245,8 @@ pub(crate) struct Call<'a> {
     redfish: &'a Redfish,
     access: &'a Access,
     wire: Wire,
+    /// This takes the place of the wire in a simulation.
+    pub(crate) in_process: Option<InProcessCall>,
     base: Url,
     pub(crate) name: String,
     doing: &'static str,
@@ -322,13 +345,34 @@ impl Call<'_> {
         if let Some(known) = self.read().get(path) {
             return Ok(known.clone());
         }
-        let (bmc, id) = (self.bmc(HeaderMap::new()), self.id(path)?);
+        if let Some(in_process) = &self.in_process {
+            return self.get_in_process(in_process, path);
+        }
+        let bmc = self.bmc(HeaderMap::new());
+        let id = self.id(path)?;
         let raw = bmc.get::<Raw>(&id).await.map_err(|error| self.failed(error))?;
         let etag = raw.etag().cloned();
         let body = Arc::try_unwrap(raw).map_or_else(|raw| raw.value().clone(), Raw::into_value);
         let resource = Resource { path: id.to_string().trim_end_matches('/').to_owned(), body, etag };
         self.read().insert(path.to_owned(), resource.clone());
         Ok(resource)
+    }
+
+    fn get_in_process(&self, in_process: &InProcessCall, path: &str) -> Result<Resource, BmcError> {
+        match in_process.get(self.access, path, self.timeout()) {
+            InProcessReply::Resource(body) => {
+                Ok(Resource { path: path.trim_end_matches('/').to_owned(), body, etag: None })
+            }
+            InProcessReply::Status(status) if status == StatusCode::UNAUTHORIZED.as_u16() => {
+                Err(self.failed(WireError::Login { message: String::new(), next: Timestamp::now() }))
+            }
+            InProcessReply::Status(status) => Err(self.refused(status, path.to_owned())),
+            InProcessReply::Unreachable => {
+                let why = "nothing listens at its address".to_owned();
+                Err(BmcError::Unreachable { bmc: self.name.clone(), doing: self.doing, why })
+            }
+            InProcessReply::Late => Err(self.late(self.doing)),
+        }
     }
 
     /// Polls a task, a job or a task monitor.
@@ -372,6 +416,9 @@ impl Call<'_> {
 
     /// The service root, requested without credentials; `None` if the BMC wants some.
     pub(crate) async fn anonymous_root(&self) -> Result<Option<Value>, BmcError> {
+        if let Some(in_process) = &self.in_process {
+            return self.get_in_process(in_process, ROOT).map(|root| Some(root.body));
+        }
         let url = self.base.join(ROOT).map_err(|error| self.unexpected(error.to_string()))?;
         match self.wire.get(url, &BmcCredentials::Anonymous, None, &HeaderMap::new(), &NoRepair).await {
             Err(WireError::Refused { status: StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN, .. }) => Ok(None),

@@ -5,16 +5,20 @@ use std::{
     fs, io,
     os::unix::net::UnixStream,
     path::{Path, PathBuf},
-    sync::{Arc, Mutex, PoisonError},
+    sync::{
+        Arc, Mutex, PoisonError,
+        atomic::{AtomicBool, Ordering},
+    },
     time::Duration,
 };
 
 use proto::machine_discovery::DiscoveryInfo;
 
 use super::{
+    fake_adapters::{self, FakeAdapter},
     fake_cards::{self, FakeCard, FakeCards},
     fake_installation,
-    hardware::{self, DRIVE_BYTES, DRIVES, VOLUME_BYTES},
+    hardware::{self, DRIVE_BYTES, DRIVES, FIRST_GPU, VOLUME_BYTES},
 };
 use crate::{
     inventory,
@@ -46,6 +50,7 @@ pub struct FakeMachine {
     files: Arc<BTreeMap<String, Vec<u8>>>,
     cards: FakeCards,
     fault: Arc<Mutex<Option<Fault>>>,
+    lacks_gpu: Arc<AtomicBool>,
     /// The socket of its TPM, and the files that tell of its boot.
     measured: Option<(PathBuf, Arc<BootFiles>)>,
 }
@@ -59,7 +64,15 @@ impl FakeMachine {
         let serial = if serial.is_empty() { format!("SIM{tag}") } else { serial.to_owned() };
         let files =
             Arc::new(hardware::files(&tag, &serial, mac).into_iter().map(|(path, text)| (path, text.into())).collect());
-        Self { root: directory, serial, files, cards: FakeCards::default(), fault: Arc::default(), measured: None }
+        Self {
+            root: directory,
+            serial,
+            files,
+            cards: FakeCards::default(),
+            fault: Arc::default(),
+            lacks_gpu: Arc::default(),
+            measured: None,
+        }
     }
 
     /// The same machine with a TPM that listens at `socket`, such as swtpm, after a boot with this log and command line.
@@ -80,6 +93,17 @@ impl FakeMachine {
         Self { files: Arc::new(files), cards, ..self.clone() }
     }
 
+    /// Returns the same machine with only these InfiniBand adapters, in the first of its eight slots for them. An image
+    /// sees them from its next boot on.
+    #[must_use]
+    pub fn with_infiniband(&self, slots: &[Option<FakeAdapter>]) -> Self {
+        let directories = fake_adapters::directories();
+        let mut files = (*self.files).clone();
+        files.retain(|path, _| !directories.iter().any(|directory| path.starts_with(directory.as_str())));
+        files.extend(fake_adapters::files(slots).into_iter().map(|(path, text)| (path, text.into_bytes())));
+        Self { files: Arc::new(files), ..self.clone() }
+    }
+
     /// Looks at its SuperNICs, or changes them.
     pub fn supernics<T>(&self, look: impl FnOnce(Vec<&mut FakeCard>) -> T) -> T {
         look(self.cards.all().values_mut().collect())
@@ -98,6 +122,11 @@ impl FakeMachine {
     /// Begins or ends a fault.
     pub fn set_fault(&self, fault: Option<Fault>) {
         *self.fault.lock().unwrap_or_else(PoisonError::into_inner) = fault;
+    }
+
+    /// Takes its first GPU off the PCI bus, or puts it back.
+    pub fn set_lacks_gpu(&self, lacks_gpu: bool) {
+        self.lacks_gpu.store(lacks_gpu, Ordering::Relaxed);
     }
 
     /// Writes somebody's data to all drives.
@@ -139,6 +168,14 @@ impl FakeMachine {
 
     fn has(&self, fault: Fault) -> bool {
         *self.fault.lock().unwrap_or_else(PoisonError::into_inner) == Some(fault)
+    }
+
+    /// Whether the kernel does not show the device of this name.
+    fn hides(&self, name: &str) -> bool {
+        if name == FIRST_GPU {
+            return self.lacks_gpu.load(Ordering::Relaxed);
+        }
+        name.starts_with(DRIVES[0]) && self.has(Fault::HiddenDrive)
     }
 
     /// The key in `files` of a path; `None` for one in the file system.
@@ -196,7 +233,7 @@ impl System for FakeMachine {
         let start = format!("{key}/");
         let names =
             self.files.range(start.clone()..).map_while(|(path, _)| path.strip_prefix(&start)?.split('/').next());
-        names.filter(|name| !(name.starts_with(DRIVES[0]) && self.has(Fault::HiddenDrive))).map(str::to_owned).collect()
+        names.filter(|name| !self.hides(name)).map(str::to_owned).collect()
     }
 
     fn log(&self, message: &str) {

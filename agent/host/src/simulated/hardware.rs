@@ -1,10 +1,14 @@
 //! What sysfs and procfs show of a fake machine. All models and serials are invented.
 
+use super::fake_adapters;
+
 pub(super) const DRIVES: [&str; 2] = ["nvme0", "nvme1"];
 /// The capacity that a drive reports.
 pub(super) const DRIVE_BYTES: u64 = 3_840_000_000_000;
 /// The size of its only namespace, which is a file.
 pub(super) const VOLUME_BYTES: usize = 16 << 10;
+/// The PCI address of the first GPU.
+pub(super) const FIRST_GPU: &str = "0000:40:00.0";
 const MEMORY_KIB: u64 = 1 << 30;
 
 /// Paths and texts. `tag` makes serials unique.
@@ -28,14 +32,6 @@ pub(super) fn files(tag: &str, serial: &str, mac: &str) -> Vec<(String, String)>
         let gpu = [("class", "0x030200"), ("vendor", "0x10de"), ("device", "0x0002")];
         add(&format!("sys/bus/pci/devices/0000:{bus:02x}:00.0"), &gpu);
     }
-    let node = tag.bytes().fold(0_u32, |node, letter| node.wrapping_mul(31).wrapping_add(letter.into()));
-    for bus in 0x50..0x58 {
-        let adapter = format!("sys/bus/pci/devices/0000:{bus:02x}:00.0");
-        add(&adapter, &[("class", "0x0c0600"), ("vendor", "0x10de"), ("device", "0x0003")]);
-        let gid = format!("fe80:0000:0000:0000:0200:{:04x}:{:04x}:{bus:02x}01", node >> 16, node & 0xffff);
-        let port = [("gids/0", gid.as_str()), ("link_layer", "InfiniBand"), ("state", "4: ACTIVE")];
-        add(&format!("{adapter}/infiniband/hca{bus}/ports/1"), &port);
-    }
     for (number, name) in DRIVES.iter().enumerate() {
         let (serial, sectors) = (format!("SIM{tag}D{number}"), (VOLUME_BYTES / 512).to_string());
         let drive = [("transport", "pcie"), ("serial", &serial), ("model", "Simulated NVMe"), ("firmware_rev", "1.0")];
@@ -43,5 +39,6 @@ pub(super) fn files(tag: &str, serial: &str, mac: &str) -> Vec<(String, String)>
         let volume = [("device/serial", serial.as_str()), ("size", &sectors), ("queue/logical_block_size", "512")];
         add(&format!("sys/block/{name}n1"), &volume);
     }
+    files.extend(fake_adapters::files(&fake_adapters::in_all_slots(tag)));
     files
 }

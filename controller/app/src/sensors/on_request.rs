@@ -30,6 +30,13 @@ pub struct SensorQuery {
     room: Arc<Semaphore>,
 }
 
+/// A request that may read a host's BMC. It counts against the limit until it is dropped.
+struct Admitted<'a> {
+    record: HostRecord,
+    pace: Pace,
+    _room: SemaphorePermit<'a>,
+}
+
 impl SensorQuery {
     /// For the hosts of a site.
     #[must_use]
@@ -39,9 +46,9 @@ impl SensorQuery {
 
     /// All parts of a host, and their faults.
     pub async fn sensors(&self, caller: &Caller, host: &str) -> Result<site::HostSensors, OpError> {
-        let (record, pace, _room) = self.begin(caller, host).await?;
-        let reading = self.bmc.full(&record.host.bmc, &pace).await.map_err(unavailable)?;
-        let known = KnownFaults::of(&record);
+        let query = self.begin(caller, host).await?;
+        let reading = self.bmc.full(&query.record.host.bmc, &query.pace).await.map_err(unavailable)?;
+        let known = KnownFaults::of(&query.record);
         Ok(site::HostSensors {
             faults: faults(&reading.parts).iter().map(|fault| known.shown(fault)).collect(),
             parts: reading.parts.into_iter().map(shown).collect(),
@@ -51,8 +58,8 @@ impl SensorQuery {
 
     /// The event logs of a host's BMC.
     pub async fn log(&self, caller: &Caller, host: &str) -> Result<site::BmcLog, OpError> {
-        let (record, pace, _room) = self.begin(caller, host).await?;
-        let log = self.bmc.log(&record.host.bmc, &pace).await.map_err(unavailable)?;
+        let query = self.begin(caller, host).await?;
+        let log = self.bmc.log(&query.record.host.bmc, &query.pace).await.map_err(unavailable)?;
         let shown = |LogEntry { created, log, id, severity, message, .. }| site::BmcLogEntry {
             created,
             log,
@@ -63,7 +70,7 @@ impl SensorQuery {
         Ok(site::BmcLog { entries: log.entries.into_iter().map(shown).collect(), unread: log.unread })
     }
 
-    async fn begin(&self, caller: &Caller, host: &str) -> Result<(HostRecord, Pace, SemaphorePermit<'_>), OpError> {
+    async fn begin(&self, caller: &Caller, host: &str) -> Result<Admitted<'_>, OpError> {
         caller.require(Permission::Read)?;
         let record = cached_host(&*self.store.cached().await?, host)?;
         if let Some(doubt) = bmc_identity::doubt(&record, &record.host.id) {
@@ -71,7 +78,7 @@ impl SensorQuery {
         }
         let busy = |_| OpError::Unavailable(format!("{MAX_REQUESTS} BMCs are being read for others: try again"));
         let pace = pace(&self.store, &record.host.id, LIMIT);
-        Ok((record, pace, self.room.try_acquire().map_err(busy)?))
+        Ok(Admitted { record, pace, _room: self.room.try_acquire().map_err(busy)? })
     }
 }
 
@@ -80,6 +87,7 @@ fn unavailable(error: BmcError) -> OpError {
 }
 
 fn shown(Part { kind, path, name, health, state, reading, unit, .. }: Part) -> site::HardwarePart {
-    let (kind, health) = (kind.name().to_owned(), health.map(Health::name).unwrap_or_default().to_owned());
+    let kind = kind.name().to_owned();
+    let health = health.map(Health::name).unwrap_or_default().to_owned();
     site::HardwarePart { kind, name, path, health, state, reading, unit }
 }

@@ -74,8 +74,8 @@ impl FaultWriter {
             }
         }
         for record in records {
-            let (id, count) =
-                (&record.host.id, record.host.rack.as_deref().and_then(|rack| leaking.get(rack)).copied());
+            let id = &record.host.id;
+            let count = record.host.rack.as_deref().and_then(|rack| leaking.get(rack)).copied();
             if record.finding(id, FindingId::RACK_LEAKS).and_then(|found| found.value.as_u64()) == count {
                 continue;
             }

@@ -2,12 +2,11 @@
 
 use std::{
     hash::{DefaultHasher, Hash, Hasher as _},
-    time::Duration,
+    time::{Duration, Instant},
 };
 
 use bmc::sensors::{Layout, Reading};
 use fleet::{SensorSettings, hardware::Pass};
-use tokio::time::Instant;
 use types::Timestamp;
 
 /// A BMC counts as unread after so many quick passes in a row have failed.
@@ -40,10 +39,9 @@ impl Turns {
     /// Its first passes are spread over an interval, by its name.
     pub(super) fn new(name: &str, settings: &SensorSettings, now: Instant) -> Self {
         let first = now + settings.interval() * u32::try_from(digest(name) % 1_000).unwrap_or_default() / 1_000;
-        let (quick_at, full_at) = (Some(first), Some(first + settings.interval() / 2));
         Self {
-            quick_at,
-            full_at,
+            quick_at: Some(first),
+            full_at: Some(first + settings.interval() / 2),
             is_outdated: false,
             layout: None,
             digest: None,
@@ -54,7 +52,10 @@ impl Turns {
 
     /// Since when a pass is due. A BMC that fails the quick ones gets no full one.
     pub(super) fn due(&self, pass: Pass, now: Instant) -> Option<Instant> {
-        let at = if pass == Pass::Quick { self.quick_at } else { self.full_at.filter(|_| self.failures == 0) };
+        if pass != Pass::Quick && !self.is_read() {
+            return None;
+        }
+        let at = if pass == Pass::Quick { self.quick_at } else { self.full_at };
         at.filter(|at| *at <= now)
     }
 
@@ -62,7 +63,8 @@ impl Turns {
         if pass == Pass::Quick {
             self.quick_at = None;
         } else {
-            (self.full_at, self.is_outdated) = (None, false);
+            self.full_at = None;
+            self.is_outdated = false;
         }
     }
 
@@ -77,14 +79,19 @@ impl Turns {
         self.quick_at = Some((due + settings.interval()).max(now + settings.interval() / 2));
         self.layout = reading.and_then(|reading| reading.layout.clone());
         let Some(reading) = reading.filter(|reading| !reading.parts.is_empty()) else {
-            self.failing_since = if self.failures == 0 { Timestamp::now() } else { self.failing_since };
+            if self.failures == 0 {
+                self.failing_since = Timestamp::now();
+            }
             self.failures = self.failures.saturating_add(1);
             return;
         };
         let seen: Vec<_> = reading.parts.iter().map(|part| (&part.path, part.health, &part.message)).collect();
-        let (seen, had_failed) = (digest((seen, reading.is_off)), std::mem::take(&mut self.failures) >= FAILURES);
+        let seen = digest((seen, reading.is_off));
+        let had_failed = self.failures >= FAILURES;
+        self.failures = 0;
         if self.digest.replace(seen).is_some_and(|before| before != seen) || had_failed {
-            (self.full_at, self.is_outdated) = (self.full_at.map(|at| at.min(now)), true);
+            self.full_at = self.full_at.map(|at| at.min(now));
+            self.is_outdated = true;
         }
     }
 
@@ -102,7 +109,8 @@ impl Turns {
     /// Leaves a host alone for an interval.
     pub(super) fn skip(&mut self, settings: &SensorSettings, now: Instant) {
         let later = |at: Instant| at.max(now + settings.interval());
-        (self.quick_at, self.full_at) = (self.quick_at.map(later), self.full_at.map(later));
+        self.quick_at = self.quick_at.map(later);
+        self.full_at = self.full_at.map(later);
     }
 
     /// Since when its BMC could not be read, once that is more than a passing failure.

@@ -3,7 +3,7 @@
 use std::{
     collections::{BTreeMap, HashMap},
     sync::{Arc, Mutex, PoisonError},
-    time::Duration,
+    time::{Duration, Instant},
 };
 
 use async_trait::async_trait;
@@ -17,10 +17,7 @@ use fleet::{
 };
 use proto::MachineId;
 use store::{Store, StoreError};
-use tokio::{
-    task::{Id, JoinSet},
-    time::Instant,
-};
+use tokio::task::{Id, JoinSet};
 use types::Timestamp;
 
 use super::{storing::FaultWriter, turns::Turns};
@@ -31,9 +28,16 @@ use crate::{
     site::Site,
 };
 
-/// Hosts that are in a pass of each kind at a time, and how long one may take.
-const QUICK: (usize, Duration) = (256, Duration::from_secs(60));
-const FULL: (usize, Duration) = (32, Duration::from_secs(600));
+/// The limits of one kind of pass.
+struct Limits {
+    /// So many hosts can be in such a pass at a time.
+    hosts: usize,
+    /// One pass may take so long.
+    time: Duration,
+}
+
+const QUICK: Limits = Limits { hosts: 256, time: Duration::from_secs(60) };
+const FULL: Limits = Limits { hosts: 32, time: Duration::from_secs(600) };
 /// An action that has no result after so long no longer keeps the BMC busy.
 const ACTION_LIMIT: Duration = Duration::from_secs(30);
 
@@ -53,7 +57,8 @@ pub struct SensorFigures {
     pub delay: Duration,
 }
 
-struct Running {
+/// One pass over one host, which is due or runs.
+struct HostPass {
     host: MachineId,
     pass: Pass,
     due: Instant,
@@ -68,8 +73,10 @@ pub struct SensorWatch {
     turns: HashMap<MachineId, Turns>,
     /// When the hosts are listed and the racks' leaks are counted again.
     list_at: Instant,
+    /// Each reading is awaited where it begins, and gets no task.
+    is_one_by_one: bool,
     tasks: JoinSet<Result<Reading, BmcError>>,
-    running: HashMap<Id, Running>,
+    running: HashMap<Id, HostPass>,
     figures: Arc<Mutex<SensorFigures>>,
 }
 
@@ -83,11 +90,18 @@ impl SensorWatch {
             bmc,
             settings,
             turns: HashMap::new(),
-            list_at: Instant::now(),
+            list_at: types::steady_now(),
+            is_one_by_one: false,
             tasks: JoinSet::new(),
             running: HashMap::new(),
             figures: Arc::default(),
         }
+    }
+
+    /// Makes each pass of the driver await its readings one by one and in a fixed order, as a simulation needs it.
+    #[must_use]
+    pub fn one_by_one(self) -> Self {
+        Self { is_one_by_one: true, ..self }
     }
 
     /// Its figures, which it keeps current.
@@ -101,10 +115,16 @@ impl SensorWatch {
     }
 
     async fn list(&mut self, site: &SiteCache, now: Instant) -> Result<(), StoreError> {
-        let (records, mut former) = (site.all(), std::mem::take(&mut self.turns));
-        let (mut hosts, mut unread) = (BTreeMap::from(FaultClass::ALL.map(|class| (class.name(), 0))), 0);
+        let mut records = site.all();
+        if self.is_one_by_one {
+            records.sort_unstable_by(|one, other| one.host.name.cmp(&other.host.name));
+        }
+        let mut former = std::mem::take(&mut self.turns);
+        let mut hosts = BTreeMap::from(FaultClass::ALL.map(|class| (class.name(), 0)));
+        let mut unread = 0;
         for record in &records {
-            let (id, faults) = (&record.host.id, KnownFaults::of(record));
+            let id = &record.host.id;
+            let faults = KnownFaults::of(record);
             let turns = former.remove(id).unwrap_or_else(|| Turns::new(&record.host.name, &self.settings, now));
             self.turns.insert(id.clone(), turns);
             for class in FaultClass::ALL.into_iter().filter(|class| faults.with(*class).next().is_some()) {
@@ -112,48 +132,85 @@ impl SensorWatch {
             }
             unread += u64::from(record.finding(id, FindingId::SENSORS_UNREAD).is_some());
         }
-        self.count(|figures| (figures.hosts, figures.unread) = (hosts, unread));
+        self.count(|figures| {
+            figures.hosts = hosts;
+            figures.unread = unread;
+        });
         self.writer.rack_leaks(&records).await?;
         self.list_at = now + self.settings.interval() / 2;
         Ok(())
     }
 
-    /// Begins the passes that have waited longest, as far as there is room.
-    fn begin(&mut self, site: &SiteCache, pass: Pass, now: Instant) {
-        let (room, limit) = if pass == Pass::Quick { QUICK } else { FULL };
-        let mut room = room.saturating_sub(self.running.values().filter(|one| one.pass == pass).count());
-        let mut due: Vec<_> =
-            self.turns.iter().filter_map(|(id, turns)| Some((turns.due(pass, now)?, id.clone()))).collect();
-        due.sort_unstable_by_key(|(at, _)| *at);
-        if pass == Pass::Quick {
-            self.count(|figures| figures.delay = due.first().map(|(at, _)| now - *at).unwrap_or_default());
+    /// Returns the passes of a kind that are due. Those that have waited longest come first.
+    fn due(&self, pass: Pass, now: Instant) -> Vec<HostPass> {
+        let mut all = Vec::new();
+        for (host, turns) in &self.turns {
+            if let Some(due) = turns.due(pass, now) {
+                all.push(HostPass { host: host.clone(), pass, due });
+            }
         }
-        for (due, host) in due {
-            let Some(turns) = self.turns.get_mut(&host).filter(|_| room > 0) else { break };
-            let record = site.host(&host).filter(|record| may_be_read(record));
-            let permit = record.as_ref().and_then(|record| self.management.explore(site, &record.host.bmc).ok());
-            let Some((record, permit)) = record.zip(permit) else {
+        all.sort_unstable_by(|one, other| {
+            one.due.cmp(&other.due).then_with(|| one.host.as_str().cmp(other.host.as_str()))
+        });
+        all
+    }
+
+    /// Begins the passes that are due, as far as there is room.
+    async fn begin(&mut self, site: &SiteCache, pass: Pass, now: Instant) -> Result<(), StoreError> {
+        let limits = if pass == Pass::Quick { QUICK } else { FULL };
+        let mut room = limits.hosts.saturating_sub(self.running.values().filter(|one| one.pass == pass).count());
+        let waiting = self.due(pass, now);
+        if pass == Pass::Quick {
+            let delay = waiting.first().map(|first| now - first.due).unwrap_or_default();
+            self.count(|figures| figures.delay = delay);
+        }
+        for next in waiting {
+            if room == 0 {
+                break;
+            }
+            let Some(turns) = self.turns.get_mut(&next.host) else { continue };
+            let Some(record) = site.host(&next.host).filter(|record| may_be_read(record)) else {
+                turns.skip(&self.settings, now);
+                continue;
+            };
+            let Ok(permit) = self.management.explore(site, &record.host.bmc) else {
                 turns.skip(&self.settings, now);
                 continue;
             };
             turns.begin(pass);
-            let (bmc, layout, pace) =
-                (Arc::clone(&self.bmc), turns.layout.clone(), pace(&self.writer.store, &host, limit));
-            let task = self.tasks.spawn(async move {
-                let (access, _permit) = (&record.host.bmc, permit);
+            let bmc = Arc::clone(&self.bmc);
+            let layout = turns.layout.clone();
+            let pace = pace(&self.writer.store, &next.host, limits.time);
+            let reading = async move {
+                let _permit = permit;
+                let access = &record.host.bmc;
                 if pass == Pass::Quick { bmc.quick(access, layout, &pace).await } else { bmc.full(access, &pace).await }
-            });
-            self.running.insert(task.id(), Running { host, pass, due });
+            };
+            if self.is_one_by_one {
+                let read = reading.await.map_err(|error| error.to_string());
+                self.end(next, read).await?;
+            } else {
+                let task = self.tasks.spawn(reading);
+                self.running.insert(task.id(), next);
+            }
             room -= 1;
         }
+        Ok(())
+    }
+
+    /// Ends the pass that a task has run.
+    async fn end_task(&mut self, task: Id, read: Result<Reading, String>) -> Result<(), StoreError> {
+        let Some(ended) = self.running.remove(&task) else { return Ok(()) };
+        self.end(ended, read).await
     }
 
     async fn end(
         &mut self,
-        Running { host, pass, due }: Running,
+        HostPass { host, pass, due }: HostPass,
         read: Result<Reading, String>,
     ) -> Result<(), StoreError> {
-        let (now, record) = (Instant::now(), self.writer.store.cached_now().and_then(|site| site.host(&host)));
+        let now = types::steady_now();
+        let record = self.writer.store.cached_now().and_then(|site| site.host(&host));
         let before = record.as_deref().map(KnownFaults::of).unwrap_or_default();
         let after =
             read.as_ref().map_or_else(|_| before.clone(), |reading| before.after(pass, reading, Timestamp::now()));
@@ -172,7 +229,8 @@ impl SensorWatch {
             let is_complete = read.as_ref().is_ok_and(|reading| reading.unread.is_empty());
             turns.end_full(is_complete && after.all().is_empty() && before.all().is_empty(), &self.settings, now);
         }
-        let (is_read, unread_since) = (turns.is_read(), turns.unread_since());
+        let is_read = turns.is_read();
+        let unread_since = turns.unread_since();
         let Some(record) = record else { return Ok(()) };
         // Faults that cannot be read are not replaced: a pass reads only some parts, and would clear the others.
         if after != before && KnownFaults::FINDING.read(&record).is_ok() {
@@ -196,7 +254,8 @@ fn may_be_read(record: &HostRecord) -> bool {
 
 /// Has a pass wait while an action of the lifecycle runs on the host's BMC.
 pub(super) fn pace(store: &Store, host: &MachineId, limit: Duration) -> Pace {
-    let (store, host) = (store.clone(), host.clone());
+    let store = store.clone();
+    let host = host.clone();
     Pace::new(limit, move || {
         let record = store.cached_now().and_then(|site| site.host(&host));
         record.as_ref().and_then(|record| record.actions.first()).is_some_and(|last| {
@@ -219,20 +278,18 @@ impl Driver for SensorWatch {
 
     async fn pass(&mut self) -> Result<(), PassError> {
         while let Some(ended) = self.tasks.try_join_next_with_id() {
-            let (task, read) = match ended {
-                Ok((task, read)) => (task, read.map_err(|error| error.to_string())),
-                Err(error) => (error.id(), Err(error.to_string())),
-            };
-            if let Some(running) = self.running.remove(&task) {
-                self.end(running, read).await?;
+            match ended {
+                Ok((task, read)) => self.end_task(task, read.map_err(|error| error.to_string())).await?,
+                Err(error) => self.end_task(error.id(), Err(error.to_string())).await?,
             }
         }
-        let (site, now) = (self.writer.store.cached().await?, Instant::now());
+        let site = self.writer.store.cached().await?;
+        let now = types::steady_now();
         if now >= self.list_at {
             self.list(&site, now).await?;
         }
-        self.begin(&site, Pass::Quick, now);
-        self.begin(&site, Pass::Full, now);
+        self.begin(&site, Pass::Quick, now).await?;
+        self.begin(&site, Pass::Full, now).await?;
         Ok(())
     }
 }

@@ -1,11 +1,15 @@
 //! The requests of one pass: one at a time, bounded, and behind other work on the BMC.
 
-use std::{collections::HashSet, fmt, time::Duration};
+use std::{
+    collections::HashSet,
+    fmt,
+    time::{Duration, Instant},
+};
 
 use serde_json::Value;
-use tokio::time::{Instant, sleep, timeout_at};
+use tokio::time::{sleep, timeout};
 
-use crate::{BmcError, transport::Call, words::link};
+use crate::{BmcError, in_process::InProcessCall, transport::Call, words::link};
 
 /// A DGX without `$expand` takes about 800.
 const MAX_REQUESTS: usize = 3_000;
@@ -45,7 +49,7 @@ pub(super) struct Reader<'a> {
 
 impl<'a> Reader<'a> {
     pub(super) fn new(call: &'a Call<'a>, pace: &'a Pace) -> Self {
-        Self { call, pace, deadline: Instant::now() + pace.limit, requests: 0, expand: None, unread: Vec::new() }
+        Self { call, pace, deadline: types::steady_now() + pace.limit, requests: 0, expand: None, unread: Vec::new() }
     }
 
     /// Reads the service root, and learns from it whether collections can be expanded.
@@ -58,8 +62,17 @@ impl<'a> Reader<'a> {
         Ok(root)
     }
 
+    fn time_left(&self) -> Duration {
+        let simulated = self.call.in_process.as_ref().map(InProcessCall::spent).unwrap_or_default();
+        self.deadline.saturating_duration_since(types::steady_now() + simulated)
+    }
+
     async fn wait(&self) {
-        while (self.pace.is_busy)() && Instant::now() < self.deadline {
+        // In a simulation, nothing else goes on during a pass, so a wait would never end.
+        if self.call.in_process.is_some() {
+            return;
+        }
+        while (self.pace.is_busy)() && !self.time_left().is_zero() {
             sleep(BUSY_POLL).await;
         }
     }
@@ -80,10 +93,11 @@ impl<'a> Reader<'a> {
                 self.pace.limit.as_secs()
             ))
         };
-        if self.requests > MAX_REQUESTS || Instant::now() >= self.deadline {
+        let time_left = self.time_left();
+        if self.requests > MAX_REQUESTS || time_left.is_zero() {
             return Ok(Err(cut_off()));
         }
-        let read = timeout_at(self.deadline, self.call.get(path)).await;
+        let read = timeout(time_left, self.call.get(path)).await;
         self.call.forget_resources();
         match read {
             Ok(Ok(resource)) if resource.body.is_object() => Ok(Ok(resource.body)),
