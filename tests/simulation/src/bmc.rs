@@ -8,15 +8,17 @@ use std::{
 
 use async_trait::async_trait;
 use bmc::{
-    Access, BmcClient, BmcError, BmcSettings, Class, FirmwareImage, InstalledFirmware, Lockdown, Model, Nameplate,
+    Access, BmcClient, BmcError, BmcSettings, Class, FirmwareImage, ImageSource, InstalledFirmware, Lockdown, Model, Nameplate,
     PowerState, ResetType, SecureBoot, System, Task, TaskState,
 };
+use serde::{Deserialize, Serialize};
 use types::Timestamp;
 
-use crate::{clock::now, database::Database};
+use crate::{clock::now, database::Database, world::firmware::{Board, Component, Passwords}};
 
 /// How a BMC behaves.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
 pub(crate) enum Mood {
     #[default]
     Fine,
@@ -37,6 +39,9 @@ pub(crate) enum Mood {
 pub(crate) struct Machine {
     mood: Mood,
     mood_until: Instant,
+    /// Its BMC has been moved to this address, which differs from the first at most by a port.
+    pub(crate) new_address: Option<String>,
+    pub(crate) bmc_restarts: u32,
     /// The BMC has its factory settings.
     pub(crate) is_reset: bool,
     /// A plain image was installed.
@@ -53,6 +58,9 @@ pub(crate) struct Machine {
     secure_boot: bool,
     /// From the next boot on.
     next_secure_boot: bool,
+    /// Only the hosts of a year have firmware.
+    pub(crate) board: Option<Board>,
+    passwords: Passwords,
 }
 
 impl Machine {
@@ -60,6 +68,8 @@ impl Machine {
         Self {
             mood: Mood::Fine,
             mood_until: types::steady_now(),
+            new_address: None,
+            bmc_restarts: 0,
             is_reset: false,
             is_plain: false,
             on: true,
@@ -70,6 +80,8 @@ impl Machine {
             locked: true,
             secure_boot: true,
             next_secure_boot: true,
+            board: None,
+            passwords: Passwords::default(),
         }
     }
 
@@ -77,19 +89,54 @@ impl Machine {
         (self.mood, self.mood_until) = (mood, types::steady_now() + time);
     }
 
-    fn mood(&self) -> Mood {
+    pub(crate) fn listens_at(&self, url: &str) -> bool {
+        self.new_address.as_ref().is_none_or(|address| address == url)
+    }
+
+    pub(crate) fn restart_bmc(&mut self) {
+        self.bmc_restarts += 1;
+        self.activate_firmware(Component::Bmc);
+    }
+
+    pub(crate) fn mood(&self) -> Mood {
         if types::steady_now() < self.mood_until { self.mood } else { Mood::Fine }
     }
 
     /// Somebody makes it ready for the site, and starts it.
     pub(crate) fn set_up(&mut self) {
         (self.is_reset, self.is_plain, self.locked) = (false, false, true);
+        self.passwords = Passwords::default();
         self.reset(ResetType::ForceRestart);
     }
 
     /// Its own system restarts it, which its BMC does not record as a reset.
     pub(crate) fn restart_itself(&mut self) {
+        self.start();
+    }
+
+    fn start(&mut self) {
         self.boots += 1;
+        self.passwords.start();
+        self.activate_firmware(Component::Uefi);
+    }
+
+    fn activate_firmware(&mut self, component: Component) {
+        if let Some(board) = &mut self.board {
+            board.restart(component);
+        }
+    }
+
+    /// Whether its firmware gets as far as booting a system.
+    pub(crate) fn can_boot(&self) -> bool {
+        self.board.as_ref().is_none_or(Board::boots)
+    }
+
+    /// Whether its BMC takes the password of a request.
+    pub(crate) fn accepts(&self, access: &Access) -> bool {
+        match &self.passwords.bmc {
+            Some(own) => access.password == *own,
+            None => access.password == testbed::marked_password(crate::logs::SECRET),
+        }
     }
 
     fn reset(&mut self, reset: ResetType) {
@@ -97,7 +144,7 @@ impl Machine {
         self.on = !matches!(reset, ResetType::ForceOff | ResetType::GracefulShutdown);
         let starts = self.on && (!was_on || reset != ResetType::On);
         if starts {
-            self.boots += 1;
+            self.start();
             self.last_reset = Some(now());
             self.secure_boot = self.next_secure_boot;
         }
@@ -119,7 +166,15 @@ pub(crate) struct Change {
     pub(crate) erases: bool,
 }
 
-/// All machines, by the addresses of their BMCs, and their changes that nobody has looked at. Controllers share them.
+/// Returns the first address of the BMC that has or had this one.
+pub(crate) fn machine_key(url: &str) -> &str {
+    match url.rsplit_once(':') {
+        Some((first, port)) if port.parse::<u16>().is_ok() => first,
+        _ => url,
+    }
+}
+
+/// All machines, by the first addresses of their BMCs, and their changes that nobody has looked at. Controllers share them.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Machines(Arc<Mutex<BTreeMap<String, Machine>>>, Arc<Mutex<Vec<Change>>>);
 
@@ -139,7 +194,7 @@ impl Machines {
 
     pub(crate) fn with<T>(&self, url: &str, act: impl FnOnce(&mut Machine) -> T) -> T {
         let mut machines = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        act(machines.entry(url.to_owned()).or_insert_with(Machine::new))
+        act(machines.entry(machine_key(url).to_owned()).or_insert_with(Machine::new))
     }
 }
 
@@ -160,16 +215,25 @@ impl Bmcs {
         act: impl FnOnce(&mut Machine) -> T + Send,
     ) -> BmcResult<T> {
         self.database.pause().await;
+        self.answer(access, doing, act)
+    }
+
+    /// Answers at once, so that nothing comes between.
+    fn answer<T>(&self, access: &Access, doing: &'static str, act: impl FnOnce(&mut Machine) -> T) -> BmcResult<T> {
         let bmc = access.url.clone();
         let silent = || BmcError::Unreachable { bmc: bmc.clone(), doing, why: "no route to host".to_owned() };
         if self.database.is_killed() {
             return Err(silent());
         }
-        if access.password != testbed::marked_password(crate::logs::SECRET) {
+        if access.password.is_empty() {
             return Err(BmcError::Refused { bmc, doing, status: 400, message: "no login".to_owned() });
         }
         self.machines.with(&access.url, |machine| match machine.mood() {
+            _ if !machine.listens_at(&access.url) => Err(silent()),
             Mood::Hangs => Err(BmcError::Late { bmc: bmc.clone(), doing, seconds: 30 }),
+            Mood::Fine | Mood::Forgetful | Mood::Late if !machine.accepts(access) => {
+                Err(BmcError::Unauthorized { bmc: bmc.clone(), doing, message: "wrong password".to_owned(), next: now() })
+            }
             Mood::Fine | Mood::Forgetful => Ok(act(machine)),
             Mood::Silent => Err(silent()),
             Mood::Late => {
@@ -192,7 +256,7 @@ impl Bmcs {
         let recorded = |machine: &mut Machine| {
             let (before, answer) = (machine.clone(), act(machine));
             self.machines.1.lock().unwrap_or_else(PoisonError::into_inner).push(Change {
-                bmc: access.url.clone(),
+                bmc: machine_key(&access.url).to_owned(),
                 meant_for: format!("http://{}", access.username),
                 doing,
                 interrupts: before.on && (!machine.on || machine.boots != before.boots),
@@ -262,23 +326,32 @@ impl BmcClient for Bmcs {
     }
 
     async fn model(&self, access: &Access) -> BmcResult<Model> {
-        self.ask(access, "reading the model", |_| Model { class: Class::Generic, name: String::new() }).await
+        let model = self.ask(access, "reading the model", |machine| machine.board.as_ref().map(Board::model)).await?;
+        Ok(model.unwrap_or(Model { class: Class::Generic, name: String::new() }))
     }
 
-    async fn firmware(&self, access: &Access, _: &[String]) -> BmcResult<Vec<InstalledFirmware>> {
-        self.ask(access, "reading firmware", |_| Vec::new()).await
+    async fn firmware(&self, access: &Access, patterns: &[String]) -> BmcResult<Vec<InstalledFirmware>> {
+        let inventory = |machine: &mut Machine| machine.board.as_ref().map(|board| board.inventory(patterns));
+        Ok(self.ask(access, "reading firmware", inventory).await?.unwrap_or_default())
     }
 
-    async fn update_firmware(&self, access: &Access, _: &FirmwareImage) -> BmcResult<String> {
-        Self::lacks(access, "updates")
+    /// The controller uploads in a task of its own. That must not pause, or no seed would decide when it goes on.
+    async fn update_firmware(&self, access: &Access, image: &FirmwareImage) -> BmcResult<String> {
+        let ImageSource::File(path) = &image.source else { return Self::lacks(access, "downloads") };
+        let file = std::fs::read(path).ok().and_then(|content| serde_json::from_slice(&content).ok());
+        match self.answer(access, "uploading firmware", |machine| Some(machine.board.as_mut()?.install(file?)))? {
+            Some(task) => Ok(task),
+            None => Self::lacks(access, "updates with this file"),
+        }
     }
 
-    async fn firmware_task(&self, access: &Access, _: &str) -> BmcResult<Task> {
-        self.ask(access, "reading a task", |_| forgotten()).await
+    async fn firmware_task(&self, access: &Access, path: &str) -> BmcResult<Task> {
+        let task = self.ask(access, "reading a task", |machine| machine.board.as_ref()?.task(path)).await?;
+        Ok(task.unwrap_or_else(forgotten))
     }
 
-    async fn firmware_task_since(&self, access: &Access, _: Option<Timestamp>) -> BmcResult<Option<String>> {
-        self.ask(access, "reading tasks", |_| None).await
+    async fn firmware_task_since(&self, access: &Access, since: Option<Timestamp>) -> BmcResult<Option<String>> {
+        self.ask(access, "reading tasks", |machine| machine.board.as_ref()?.task_since(since)).await
     }
 
     async fn image_version(&self, access: &Access) -> BmcResult<Option<String>> {
@@ -291,7 +364,7 @@ impl BmcClient for Bmcs {
 
     /// A machine's serial number is its name. The first host's BMC shows only its own MAC address.
     async fn nameplate(&self, access: &Access) -> BmcResult<Nameplate> {
-        let plate = match access.url.trim_start_matches("http://") {
+        let plate = match machine_key(&access.url).trim_start_matches("http://") {
             "host-1" => Nameplate::new(Vec::new(), vec!["02:00:00:00:01:02".to_owned()]),
             name => Nameplate::new(vec![name.to_owned()], Vec::new()),
         };
@@ -325,12 +398,12 @@ impl BmcClient for Bmcs {
         self.change(access, "cycling AC power", |machine| machine.reset(ResetType::PowerCycle)).await
     }
 
-    async fn change_password(&self, access: &Access, _: &str) -> BmcResult<()> {
-        self.change(access, "changing the password", |_| ()).await
+    async fn change_password(&self, access: &Access, new: &str) -> BmcResult<()> {
+        self.change(access, "changing the password", |machine| machine.passwords.bmc = Some(new.to_owned())).await
     }
 
     async fn reset_bmc(&self, access: &Access) -> BmcResult<()> {
-        self.change(access, "resetting the BMC", |_| ()).await
+        self.change(access, "resetting the BMC", Machine::restart_bmc).await
     }
 
     async fn last_bmc_reset(&self, access: &Access) -> BmcResult<Option<Timestamp>> {
@@ -385,20 +458,26 @@ impl BmcClient for Bmcs {
         self.change(access, "clearing the UEFI password", |_| None).await
     }
 
-    async fn change_uefi_password(&self, access: &Access, _: &str, _: usize) -> BmcResult<Option<String>> {
-        self.change(access, "changing the UEFI password", |_| None).await
+    async fn change_uefi_password(&self, access: &Access, new: &str, _: usize) -> BmcResult<Option<String>> {
+        let stage = |machine: &mut Machine| machine.passwords.next_uefi = Some(new.to_owned());
+        self.change(access, "changing the UEFI password", stage).await?;
+        Ok(None)
     }
 
-    async fn check_uefi_password(&self, access: &Access, _: &str) -> BmcResult<()> {
-        self.ask(access, "checking the UEFI password", |_| ()).await
+    async fn check_uefi_password(&self, access: &Access, password: &str) -> BmcResult<()> {
+        let doing = "checking the UEFI password";
+        if self.ask(access, doing, |machine| machine.passwords.uefi.as_deref() == Some(password)).await? {
+            return Ok(());
+        }
+        Err(BmcError::Refused { bmc: access.url.clone(), doing, status: 400, message: "wrong password".to_owned() })
     }
 
     async fn confirm_uefi_password(&self, access: &Access) -> BmcResult<()> {
-        self.check_uefi_password(access, "").await
+        self.ask(access, "checking the UEFI password", |_| ()).await
     }
 
     async fn confirm_no_uefi_password(&self, access: &Access) -> BmcResult<()> {
-        self.check_uefi_password(access, "").await
+        self.confirm_uefi_password(access).await
     }
 
     async fn enable_ipmi(&self, access: &Access) -> BmcResult<()> {

@@ -1,0 +1,11 @@
+title: A leak ends when its detector vanishes or goes out of order
+shows:
+  - check: offer
+    says: ["it leaks, and the alert has ended when its detector was missing or out of order"]
+events:
+  - hardware: {do: leak, host: 1}
+  - hardware: {do: leak, host: 6}
+  - wait: 90
+  - hardware: {do: fail, host: 1, part: detector, how: offline}
+  - hardware: {do: fail, host: 6, part: detector, how: unlisted}
+  - wait: 150

@@ -1,0 +1,10 @@
+title: Without a SKU, a host whose inventory has lost a GPU is offered again
+shows:
+  - check: offer
+    says: ["the site's image has found one GPU fewer than before"]
+events:
+  - tenants: {do: create_server, tenant: amber, name: web}
+  - rest
+  - hardware: {do: fail, host: 1, part: gpu, how: unlisted}
+  - tenants: {do: give_back, tenant: amber, name: web}
+  - rest
