@@ -3,6 +3,8 @@
 
 use std::{
     io,
+    path::PathBuf,
+    process::ExitStatus,
     sync::{
         Arc,
         atomic::{AtomicBool, Ordering},
@@ -12,8 +14,8 @@ use std::{
 };
 
 use proto::forge::{
-    BuildInfo, DpuNetworkStatus, ManagedHostNetworkConfigRequest, ManagedHostNetworkConfigResponse, VersionRequest,
-    forge_client::ForgeClient,
+    AgentBuildPartRequest, AgentBuildPartResponse, BuildInfo, DpuNetworkStatus, ManagedHostNetworkConfigRequest,
+    ManagedHostNetworkConfigResponse, VersionRequest, forge_client::ForgeClient,
 };
 use tokio::sync::oneshot::{Sender, channel};
 use tonic::{Request, Response, Status, transport::Channel};
@@ -35,6 +37,16 @@ pub enum Call {
     Sleep(Duration, Sender<()>),
 }
 
+/// What an agent waits for while it upgrades itself. If the sender is dropped, the call has timed out.
+#[derive(Debug)]
+#[non_exhaustive]
+pub enum UpgradeCall {
+    /// The agent calls `GetAgentBuildPart`.
+    BuildPart(AgentBuildPartRequest, Sender<Answer<AgentBuildPartResponse>>),
+    /// The agent runs the program in this file as its child, for at most this time.
+    Trial(PathBuf, Duration, Sender<ExitStatus>),
+}
+
 /// The surroundings of one agent.
 #[derive(Debug, Clone)]
 pub struct Surroundings {
@@ -46,6 +58,7 @@ pub struct Surroundings {
 
 tokio::task_local! {
     static SURROUNDINGS: Surroundings;
+    static UPGRADE_CALLS: mpsc::Sender<UpgradeCall>;
 }
 
 impl Surroundings {
@@ -53,6 +66,29 @@ impl Surroundings {
     pub async fn around<T>(self, work: impl Future<Output = T>) -> T {
         SURROUNDINGS.scope(self, work).await
     }
+}
+
+/// Does an agent's work, and sends its [`UpgradeCall`]s to `calls`. It has to run within [`Surroundings::around`].
+pub async fn with_upgrades<T>(calls: mpsc::Sender<UpgradeCall>, work: impl Future<Output = T>) -> T {
+    UPGRADE_CALLS.scope(calls, work).await
+}
+
+/// Returns `None` if the call has timed out.
+async fn ask_in_upgrade<T>(call: impl FnOnce(Sender<T>) -> UpgradeCall) -> Option<T> {
+    let (sender, answer) = channel();
+    UPGRADE_CALLS.try_with(|calls| drop(calls.send(call(sender)))).ok()?;
+    answer.await.ok()
+}
+
+pub(crate) async fn build_part(request: AgentBuildPartRequest) -> Result<Vec<u8>, Status> {
+    match ask_in_upgrade(|answer| UpgradeCall::BuildPart(request, answer)).await {
+        Some(answer) => Ok(answer?.into_inner().content),
+        None => Err(Status::deadline_exceeded("no answer")),
+    }
+}
+
+pub(crate) async fn trial(program: PathBuf, limit: Duration) -> Option<ExitStatus> {
+    ask_in_upgrade(|status| UpgradeCall::Trial(program, limit, status)).await
 }
 
 pub(crate) fn is_on() -> bool {

@@ -49,6 +49,6 @@ pub use fleet::{
 pub use listen::TlsFault;
 pub use serve::{
     Checked, NewSiteError, RENDER_SAMPLES, ServeError, check_config, create_site, render_samples, render_samples_apart,
-    serve,
+    rollout_inspector, serve,
 };
 pub use types::Timestamp;

@@ -15,7 +15,12 @@ pub(crate) struct BuildSource {
 
 impl BuildSource {
     pub(crate) async fn part(&mut self, sha256: &str, part: u32) -> Result<Vec<u8>, String> {
-        let call = self.client.get_agent_build_part(AgentBuildPartRequest { sha256: sha256.to_owned(), part });
+        let request = AgentBuildPartRequest { sha256: sha256.to_owned(), part };
+        #[cfg(feature = "simulated")]
+        if crate::simulated::is_on() {
+            return crate::simulated::build_part(request).await.map_err(|status| describe(&status));
+        }
+        let call = self.client.get_agent_build_part(request);
         bounded(self.limit, call).await.map(|answer| answer.into_inner().content).map_err(|status| describe(&status))
     }
 }

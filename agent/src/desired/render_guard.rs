@@ -52,6 +52,11 @@ impl RenderGuard {
         if let Err(error) = write_private(&self.file, self.digest.as_str().as_bytes()) {
             tracing::error!("{} cannot be written: {error}", self.file.display());
         }
+        // The limit would hold for all sites that the process simulates.
+        #[cfg(feature = "simulated")]
+        if crate::simulated::is_on() {
+            return Rendering { file: &self.file, before: None };
+        }
         let before = getrlimit(Resource::As);
         let limited = address_space().map(|now| Rlimit { current: Some(now + MAX_MEMORY), ..before });
         let limited = limited.filter(|limit| before.current.is_none_or(|now| limit.current < Some(now)));

@@ -3,6 +3,8 @@
 //! The service manager always starts the installed program, which [hands over](Program::start) to the current build.
 
 mod download;
+#[cfg(feature = "simulated")]
+mod simulated;
 mod trial;
 
 use std::{
@@ -65,24 +67,26 @@ impl Program {
                 ((own.clone(), own), env::current_exe()?.into())
             }
         };
-        let mut program = Self {
-            digest,
-            installed,
-            installed_path: installed_path.into(),
-            wanted: None,
-            failed: None,
-            is_starting: !is_installed,
-            downloads: Retry::new(settings.period.pass, settings.period.longest_backoff),
-        };
-        if is_installed && settings.updates.agent {
-            program.hand_over(&settings.state_dir);
+        let mut program = Self::new(digest, installed, installed_path.into(), settings);
+        program.is_starting = !is_installed;
+        if is_installed {
+            program.hand_over(settings, |mut command| Err(command.exec()));
         }
         program.failed = Builds::read(&settings.state_dir).failed;
         Ok(program)
     }
 
-    /// Runs the current build, or the one before it if that does not start. Returns if there is none.
-    fn hand_over(&self, state_dir: &Path) {
+    fn new(digest: Digest, installed: Digest, installed_path: PathBuf, settings: &Settings) -> Self {
+        let downloads = Retry::new(settings.period.pass, settings.period.longest_backoff);
+        Self { digest, installed, installed_path, wanted: None, failed: None, is_starting: false, downloads }
+    }
+
+    /// Runs the current build with `exec`, or the one before it if that does not start. Returns if there is none.
+    fn hand_over(&self, settings: &Settings, mut exec: impl FnMut(Command) -> io::Result<()>) {
+        if !settings.updates.agent {
+            return;
+        }
+        let state_dir = &settings.state_dir;
         let mut builds = Builds::read(state_dir);
         while let Some(build) = builds.current.clone() {
             builds.starts += 1;
@@ -93,7 +97,10 @@ impl Program {
             } else {
                 // Without the count it still runs, as on a full disk.
                 store(&builds, state_dir);
-                format!("it cannot be started: {}", self.command(&build.digest, state_dir).exec())
+                match exec(self.command(&build.digest, state_dir)) {
+                    Ok(()) => return,
+                    Err(error) => format!("it cannot be started: {error}"),
+                }
             };
             tracing::error!("build {} of the agent is given up: {reason}", build.digest.short());
             let failed = Some(FailedBuild { build, reason });

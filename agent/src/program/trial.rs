@@ -1,6 +1,10 @@
 //! Runs a new build as a child until it has reported, and makes it the current one.
 
-use std::{env, process::Command};
+use std::{
+    env, io,
+    process::{Command, ExitStatus},
+    time::Duration,
+};
 
 use super::{Program, Successor};
 use crate::{Settings, state::Builds};
@@ -24,8 +28,8 @@ impl Program {
         tracing::info!("build {} of the agent is on trial", build.digest.short());
         let mut child = tokio::process::Command::from(self.command(&build.digest, state_dir));
         child.env(ON_TRIAL, "1").env_remove("NOTIFY_SOCKET").kill_on_drop(true);
-        let swapped = match tokio::time::timeout(limit, child.status()).await {
-            Ok(Ok(status)) if status.code() == Some(Self::HAS_REPORTED.into()) => {
+        let swapped = match run_child(&mut child, limit).await {
+            Some(Ok(status)) if status.code() == Some(Self::HAS_REPORTED.into()) => {
                 let current = Some(build.clone()).filter(|build| build.digest != self.installed);
                 let previous = Builds::read(state_dir).current.filter(|_| current.is_some());
                 let builds = Builds { current, previous, starts: 1, failed: None };
@@ -33,11 +37,20 @@ impl Program {
                     .write(state_dir)
                     .map_err(|error| format!("it cannot be recorded in the state directory: {error}"))
             }
-            Ok(Ok(status)) => Err(format!("it has ended without a report ({status})")),
-            Ok(Err(error)) => Err(format!("it cannot be started: {error}")),
-            Err(_) => Err(format!("it has not reported within {} s", limit.as_secs_f32())),
+            Some(Ok(status)) => Err(format!("it has ended without a report ({status})")),
+            Some(Err(error)) => Err(format!("it cannot be started: {error}")),
+            None => Err(format!("it has not reported within {} s", limit.as_secs_f32())),
         };
         swapped.map_err(|reason| self.give_up(build, reason, state_dir)).ok()?;
         Some(self.command(&build.digest, state_dir))
     }
+}
+
+/// Returns how the child has ended, or `None` if it has not ended within `limit`.
+async fn run_child(child: &mut tokio::process::Command, limit: Duration) -> Option<io::Result<ExitStatus>> {
+    #[cfg(feature = "simulated")]
+    if crate::simulated::is_on() {
+        return crate::simulated::trial(child.as_std().get_program().into(), limit).await.map(Ok);
+    }
+    tokio::time::timeout(limit, child.status()).await.ok()
 }

@@ -14,7 +14,13 @@ struct Daemon {
 }
 
 pub(super) fn of(config: &Config) -> Arc<dyn Inspector> {
-    Arc::new(Daemon { management_dhcp: config.management_dhcp.clone(), has_boot_service: config.boot.is_some() })
+    rollout_inspector(config.management_dhcp.clone(), config.boot.is_some())
+}
+
+/// Returns the inspector with which a daemon that has these services plans its rollouts.
+#[must_use]
+pub fn rollout_inspector(management_dhcp: Option<ManagementDhcp>, has_boot_service: bool) -> Arc<dyn Inspector> {
+    Arc::new(Daemon { management_dhcp, has_boot_service })
 }
 
 impl Inspector for Daemon {

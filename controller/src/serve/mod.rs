@@ -43,6 +43,7 @@ pub use checked::Checked;
 pub(crate) use development::Addresses;
 pub(crate) use development::Development;
 pub use error::ServeError;
+pub use inspector::rollout_inspector;
 pub use new_site::NewSiteError;
 pub use samples::{RENDER_SAMPLES, render_samples, render_samples_apart};
 
