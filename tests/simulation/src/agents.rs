@@ -4,7 +4,7 @@
 use std::{sync::Arc, time::Duration};
 
 use agent::simulated::Call;
-use anyhow::{Context as _, Result, bail, ensure};
+use anyhow::{Context as _, Result, ensure};
 use proto::forge::{
     DpuNetworkStatus, ManagedHostNetworkConfigRequest, ManagedHostNetworkConfigResponse, forge_server::Forge as _,
 };
@@ -16,10 +16,14 @@ use crate::{
     logs::SECRET,
     machines::Instruction,
     site::Site,
+    violation::Check,
+    world::rollouts::{Trouble, edited_template},
 };
 
 /// This long after its last fault, an agent has ended its backoff and looked for drift.
 const RECOVERY: Duration = Duration::from_secs(301);
+/// A build on trial begins its next pass after this time, as in `dpu-agent run`.
+const TRIAL_PERIOD: Duration = Duration::from_secs(5);
 
 type RpcResult<T> = Result<Response<T>, Status>;
 
@@ -27,21 +31,35 @@ impl Site {
     /// An agent begins a pass, or goes on with one.
     pub(crate) async fn agent_pass(&mut self, at: usize) -> Result<()> {
         let name = self.dpus[at].name.clone();
-        self.dpus[at].next_pass = self.after(if self.careless.is_some() { 90..200 } else { 40..110 });
+        self.dpus[at].next_pass = self.after(self.setup.pace.poll_secs.clone());
+        // The DPUs of a year draw their power from their hosts, so those of a stopped server are silent.
+        if self.is_year() && !self.machines.with(&self.hosts[self.dpus[at].host].bmc, |machine| machine.on) {
+            return Ok(());
+        }
         if self.dpus[at].is_plain || !self.busy.insert(name.clone()) {
             return Ok(());
         }
         let passed = self.pass(at).await;
         self.busy.remove(&name);
+        if self.dpus[at].agent.is_on_trial() {
+            self.dpus[at].next_pass = self.clock.elapsed() + TRIAL_PERIOD;
+        }
         passed
     }
 
     async fn pass(&mut self, at: usize) -> Result<()> {
+        self.dpus[at].agent.end_trial_if_due(self.clock.elapsed());
         if !self.dpus[at].agent.is_in_pass() {
             self.dpus[at].hbn.misses_pass = false;
             self.dpus[at].pass_began = self.clock.elapsed();
         }
         loop {
+            if let Some(call) = self.dpus[at].agent.take_upgrade_call() {
+                self.answer_upgrade_call(at, call).await?;
+            }
+            if self.dpus[at].agent.hangs() {
+                return Ok(());
+            }
             let dpu = &mut self.dpus[at];
             let (call, changes) = (dpu.agent.take_call(), dpu.hbn.changes);
             match call {
@@ -80,16 +98,21 @@ impl Site {
             if self.fails(if has_changed { 25 } else { 1 }) {
                 self.dpus[at].next_pass = self.after(1..20);
                 if self.chance(20) {
-                    self.disturb(at, "has its agent killed");
-                    self.count("agents killed");
-                    self.dpus[at].agent.kill();
-                    self.dpus[at].subscription = None;
+                    self.kill_agent(at);
                 } else {
                     self.disturb(at, "is slow");
                 }
                 return Ok(());
             }
         }
+    }
+
+    /// The service manager starts the agent again when its next pass is due.
+    pub(crate) fn kill_agent(&mut self, at: usize) {
+        self.disturb(at, "has its agent killed");
+        self.count("agents killed");
+        self.dpus[at].agent.kill();
+        self.dpus[at].subscription = None;
     }
 
     /// Something keeps a DPU from doing what it was told.
@@ -110,6 +133,7 @@ impl Site {
         if dpu.pass_began < dpu.disturbed_until + RECOVERY {
             return Ok(());
         }
+        let dpu = &self.dpus[at];
         match &dpu.instruction {
             Instruction::Nothing => {}
             Instruction::Isolate => {
@@ -118,11 +142,16 @@ impl Site {
             Instruction::Run(config) if is_refused(config) => self.count("passes with a refused configuration"),
             Instruction::Run(config) => {
                 if let Some(why) = dpu.hbn.differs_from(config) {
-                    bail!("nothing keeps {} from running {:?}, but {why}", dpu.name, versions(config));
+                    let text = format!("nothing keeps {} from running {:?}, but {why}", dpu.name, versions(config));
+                    self.report_unapplied(at, &text);
                 }
             }
         }
         Ok(())
+    }
+
+    fn report_unapplied(&self, at: usize, text: &str) {
+        self.violation(Check::Applied, &self.dpus[at].name, format!("{text}{}", self.world.rollouts.circumstances(at)));
     }
 
     /// None if it does not end in time.
@@ -141,17 +170,27 @@ impl Site {
             );
             self.count("commands that failed");
         }
-        let output = self.dpus[at].hbn.run(&words, effect, self.clock.elapsed())?;
+        let now = self.clock.elapsed();
+        let applies = matches!(words[..], ["nv", "config", "apply", .., "-y"]);
+        if applies && self.world.rollouts.has_trouble(at, Trouble::RefusesApplies, now) {
+            effect = Effect::Refused;
+            self.disturb(at, "has its configuration refused by NVUE");
+        }
+        let (code, mut output) = self.dpus[at].hbn.run(&words, effect, now)?;
+        if self.is_year() && code == 0 && words[0] == "vtysh" {
+            let answers = |server| self.world.rollouts.route_server_answers(server, now);
+            output = self.dpus[at].hbn.with_route_servers(&output, answers)?;
+        }
         if changes && words[0] == "nv" {
             let dpu = &self.dpus[at];
             let runs: Vec<_> = dpu.hbn.planes().map(|plane| plane.addresses()).collect();
             self.say(&format!("{} forwards for {runs:?} after `{}`", dpu.name, command_line()), "");
         }
-        Ok(Some(output).filter(|_| !hangs))
+        Ok(if hangs { None } else { Some((code, output)) })
     }
 
-    fn is_cut_off(&self, at: usize) -> bool {
-        self.controller.database.is_killed() || self.clock.elapsed() < self.dpus[at].cut_until
+    pub(crate) fn is_cut_off(&self, at: usize) -> bool {
+        self.controller.database.is_killed() || self.dpus[at].is_cut_off(self.clock.elapsed())
     }
 
     async fn fetch(
@@ -178,6 +217,7 @@ impl Site {
             is_known = self.truth.host_of_dpu(&self.dpus[at].id).is_some();
         }
         let is_due = self.is_renewal_due().await;
+        let is_inherited = self.is_inherited(at);
         let dpu = &mut self.dpus[at];
         match &answer {
             Ok(response) => {
@@ -200,11 +240,12 @@ impl Site {
                 self.count("orders to isolate");
             }
             Err(status) => {
-                let is_excused = is_known
-                    || !self.trusts_database()
-                    || status.code() == Code::Unavailable && self.answers_without_fault(at).await;
+                // By docs/backup.md, a DPU keeps what it runs while the database may know less than it does.
+                let is_fenced = is_inherited && status.code() == Code::FailedPrecondition;
+                let is_right =
+                    is_known || is_fenced || status.code() == Code::Unavailable && self.answers_without_fault(at).await;
                 let name = &self.dpus[at].name;
-                ensure!(is_excused, "{name} is unknown to the site, which does not let it cut its host off");
+                ensure!(is_right, "{name} is unknown to the site, which does not let it cut its host off");
                 self.refused("the configuration", status)?;
             }
         }
@@ -231,21 +272,27 @@ impl Site {
         let dpu = &mut self.dpus[at];
         let (name, error) = (&dpu.name, report.network_config_error());
         ensure!(!error.contains(SECRET), "{name} reports a secret: {error}");
-        if error.contains("it is tried again after") {
-            // The end of the run shows that it is.
+        // The end of the run shows that it is tried again.
+        let backs_off = error.contains("it is tried again after");
+        // By docs/isolation.md, the running configuration stays if an operator's template fails the proof.
+        let has_edited_template = dpu.given.last().is_some_and(|config| edited_template(config).is_some());
+        if backs_off || (has_edited_template && !error.is_empty()) {
             dpu.disturbed_until = dpu.disturbed_until.max(self.clock.elapsed());
         }
         let Some(network) = report.network_config_version.clone() else { return Ok(()) };
         let said = (network, report.instance_network_config_version().to_owned());
         let (index, config) = acknowledged(&dpu.given, &said)
             .with_context(|| format!("{name} acknowledges {said:?} after a later version"))?;
+        self.world.rollouts.note_acknowledged(at, &config);
         if let Some(why) = dpu.hbn.differs_from(&config).filter(|_| !dpu.hbn.has_forgotten) {
-            bail!("{name} acknowledges {said:?}, but {why}");
+            let text = format!("{name} acknowledges {said:?}, but {why}");
+            self.report_unapplied(at, &text);
         }
+        let dpu = &mut self.dpus[at];
         dpu.given.drain(..index);
         if !dpu.ran.contains(&said) {
             let [network, instance] = [&said.0, &said.1].map(|text| text.split('-').next().unwrap_or_default());
-            let what = format!("{name} acknowledges {network} {instance}");
+            let what = format!("{} acknowledges {network} {instance}", dpu.name);
             dpu.ran.insert(said);
             self.say(&what, "");
             self.count("versions acknowledged");

@@ -1,13 +1,17 @@
 //! The simulated HBN of one DPU, with what the safety rules ask about it.
 
 use std::{
+    cell::RefCell,
+    net::Ipv4Addr,
     ops::{Deref, DerefMut},
     path::PathBuf,
 };
 
 use anyhow::Result;
+use serde_json::{Value, json};
 pub(crate) use simulator::CommandEffect as Effect;
 use simulator::NvueConfig;
+use testbed::Tree;
 
 use crate::{
     config::{Config, REFUSED_FUNCTION},
@@ -38,25 +42,67 @@ impl NvueConfig for Plane {
 }
 
 #[derive(Debug)]
-pub(crate) struct Hbn(simulator::Hbn<Plane>);
+pub(crate) struct Hbn {
+    model: simulator::Hbn<Plane>,
+    route_servers: RefCell<RouteServers>,
+}
+
+/// The route servers of the text that was read last. Each pass asks for them, and reading is slow.
+#[derive(Debug, Default)]
+struct RouteServers {
+    text: String,
+    addresses: Vec<Ipv4Addr>,
+}
 
 impl Deref for Hbn {
     type Target = simulator::Hbn<Plane>;
 
     fn deref(&self) -> &Self::Target {
-        &self.0
+        &self.model
     }
 }
 
 impl DerefMut for Hbn {
     fn deref_mut(&mut self) -> &mut Self::Target {
-        &mut self.0
+        &mut self.model
     }
+}
+
+fn route_servers_in(tree: &Tree) -> Vec<Ipv4Addr> {
+    let neighbors = tree.entries(&["vrf", "default", "router", "bgp", "neighbor"]);
+    let servers = neighbors.filter(|(_, neighbor)| neighbor.text(&["peer-group"]) == Some("routeserver"));
+    servers.filter_map(|(address, _)| address.parse().ok()).collect()
 }
 
 impl Hbn {
     pub(crate) fn new(dhcp_file: PathBuf, lists_revisions: bool) -> Self {
-        Self(simulator::Hbn::new(dhcp_file, lists_revisions))
+        Self { model: simulator::Hbn::new(dhcp_file, lists_revisions), route_servers: RefCell::default() }
+    }
+
+    /// Returns the file of the applied revision, which is empty as it comes from the factory.
+    pub(crate) fn applied_text(&self) -> &str {
+        self.planes().next().map_or("", |plane| &plane.text)
+    }
+
+    /// Lists the route servers of the applied revision.
+    pub(crate) fn route_servers(&self) -> Vec<Ipv4Addr> {
+        let mut known = self.route_servers.borrow_mut();
+        if known.text != self.applied_text() {
+            let text = self.applied_text().to_owned();
+            let addresses = Tree::parse(&text).map(|tree| route_servers_in(&tree)).unwrap_or_default();
+            *known = RouteServers { text, addresses };
+        }
+        known.addresses.clone()
+    }
+
+    /// Gives FRR's summary one EVPN session for each route server, which is up if that server `answers`.
+    pub(crate) fn with_route_servers(&self, summary: &str, answers: impl Fn(Ipv4Addr) -> bool) -> Result<String> {
+        let mut summary: Value = serde_json::from_str(summary)?;
+        if let Some(peers) = summary.pointer_mut("/l2VpnEvpn/peers") {
+            let session = |server| json!({"state": if answers(server) { "Established" } else { "Active" }});
+            *peers = self.route_servers().into_iter().map(|server| (server.to_string(), session(server))).collect();
+        }
+        Ok(summary.to_string())
     }
 
     /// Why it does not run a configuration wholly and for good.

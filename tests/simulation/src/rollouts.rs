@@ -9,14 +9,14 @@ use proto::site::{
 };
 use tonic::Request;
 
-use crate::{controller::NETWORK, logs::SECRET, site::Site};
+use crate::{logs::SECRET, site::Site, site_file::NETWORK};
 
 /// A second operator, or the driver, would wait for the first.
 const TURN: &str = "rollout";
 const SERVERS: [&str; 3] = ["10.180.61.5", "10.180.61.6", "10.180.61.5, 10.180.61.6"];
 
 impl Site {
-    fn rollout_state(&self) -> &'static str {
+    pub(crate) fn rollout_state(&self) -> &'static str {
         self.controller.site.rollouts().state().unwrap_or_default()
     }
 
@@ -38,10 +38,7 @@ impl Site {
                     async move { operators.revert_rollout(Request::new(RevertRolloutRequest::default())).await };
                 self.request("the rollout is reverted", order).await?;
             }
-            ("running", 1) => {
-                let order = async move { operators.pause_rollout(Request::new(PauseRolloutRequest {})).await };
-                self.request("the rollout is paused", order).await?;
-            }
+            ("running", 1) => self.pause_rollout().await?,
             ("paused", _) => self.resume_rollout().await?,
             _ => self.start_rollout().await?,
         }
@@ -77,6 +74,12 @@ impl Site {
         self.request(&what, async move { operators.start_rollout(Request::new(request)).await }).await
     }
 
+    pub(crate) async fn pause_rollout(&mut self) -> Result<()> {
+        let operators = self.controller.operators.clone();
+        let order = async move { operators.pause_rollout(Request::new(PauseRolloutRequest {})).await };
+        self.request("the rollout is paused", order).await
+    }
+
     pub(crate) async fn resume_rollout(&mut self) -> Result<()> {
         if self.rollout_state() != "paused" {
             return Ok(());
@@ -88,7 +91,7 @@ impl Site {
 
     /// The driver's pass.
     pub(crate) async fn advance_rollout(&mut self) -> Result<()> {
-        if self.controller.database.is_killed() || self.careless.is_some() || !self.busy.insert(TURN.to_owned()) {
+        if self.controller.database.is_killed() || self.is_careless_search() || !self.busy.insert(TURN.to_owned()) {
             return Ok(());
         }
         let (rollouts, was_rolling) = (self.controller.site.rollouts().clone(), self.is_rolling());
