@@ -14,7 +14,7 @@ use rules::{Prevented, Purpose, RuleSet};
 use sha2::{Digest as _, Sha256};
 use store::StoreError;
 use tokio::task::JoinHandle;
-use types::Timestamp;
+use types::{Timestamp, steady_now};
 
 use super::{
     offers::{Host, Use, offers},
@@ -34,16 +34,33 @@ use crate::{
 
 /// The rules' limit for the share of a type's free hosts that gets no offer.
 const PERCENT_FREE: &str = "percent_free_during_updates";
-/// Hosts that are read at a time, and how long each may take.
-const SURVEYS: (usize, Duration) = (64, Duration::from_secs(300));
+/// At most this many hosts are read at a time.
+const MAX_SURVEYS: usize = 64;
+const SURVEY_TIME_LIMIT: Duration = Duration::from_secs(300);
 const READ_AGAIN: Duration = Duration::from_secs(24 * 3_600);
-/// The pause after a survey has failed doubles from the first to the second.
-const RETRY: (Duration, Duration) = (Duration::from_secs(2), Duration::from_secs(600));
+/// The pause after a failed survey begins with this, and doubles with each further failure.
+const FIRST_RETRY_PAUSE: Duration = Duration::from_secs(2);
+const LONGEST_RETRY_PAUSE: Duration = Duration::from_secs(600);
+/// Passes begin this many times their own length apart, so they take at most a twentieth of a core.
+const REST_FACTOR: u32 = 20;
+const HOSTS_PER_COMMIT: usize = 100;
 
+/// The error is the text that operators see as the host's fault.
+type SurveyResult = Result<Survey, String>;
+
+/// A survey that runs in the background.
 struct Running {
+    /// The host's state had this version when the survey began.
     read_in: u64,
+    /// The survey compares with the catalogue that has this digest.
     catalogue: String,
-    task: JoinHandle<Result<Survey, String>>,
+    task: JoinHandle<SurveyResult>,
+}
+
+/// When a host whose survey has failed is read again.
+struct Retry {
+    at: Instant,
+    pause: Duration,
 }
 
 /// Keeps each host's [`Standing`] current. It is its only writer.
@@ -53,14 +70,15 @@ pub struct UpdateWatch {
     firmware: Arc<FirmwareUpdates>,
     settings: FirmwareUpdateSettings,
     running: HashMap<MachineId, Running>,
-    /// When a host whose survey has failed is read again, and the pause until then.
-    retries: HashMap<MachineId, (Instant, Duration)>,
+    retries: HashMap<MachineId, Retry>,
     /// A large site gets fewer passes.
     rests_until: Instant,
+    /// A pass awaits each survey, and spawns none.
+    is_one_by_one: bool,
 }
 
 impl UpdateWatch {
-    /// For the hosts of a site.
+    /// Makes the driver for the hosts of a site.
     #[must_use]
     pub fn new(
         site: &Site,
@@ -68,8 +86,23 @@ impl UpdateWatch {
         firmware: Arc<FirmwareUpdates>,
         settings: FirmwareUpdateSettings,
     ) -> Self {
-        let (running, retries) = Default::default();
-        Self { site: site.clone(), bmc, firmware, settings, running, retries, rests_until: Instant::now() }
+        Self {
+            site: site.clone(),
+            bmc,
+            firmware,
+            settings,
+            running: HashMap::new(),
+            retries: HashMap::new(),
+            rests_until: steady_now(),
+            is_one_by_one: false,
+        }
+    }
+
+    /// Makes each pass await its surveys one after the other, so that a simulation decides their order. One slow BMC
+    /// then holds up all hosts.
+    #[must_use]
+    pub fn one_by_one(self) -> Self {
+        Self { is_one_by_one: true, ..self }
     }
 
     fn digest(&self, catalogue: &Catalogue) -> String {
@@ -81,49 +114,65 @@ impl UpdateWatch {
     async fn end_survey(&mut self, record: &HostRecord, standing: &mut Standing) {
         let id = &record.host.id;
         let has_ended = self.running.get(id).is_some_and(|running| running.task.is_finished());
-        let Some(Running { read_in, catalogue, task }) = has_ended.then(|| self.running.remove(id)).flatten() else {
+        if !has_ended {
             return;
-        };
-        match task.await.unwrap_or_else(|error| Err(error.to_string())) {
-            _ if read_in != record.life.version.micros() => {}
+        }
+        let Some(running) = self.running.remove(id) else { return };
+        let result = running.task.await.unwrap_or_else(|error| Err(error.to_string()));
+        if running.read_in == record.life.version.micros() {
+            self.take_in(record, standing, running.catalogue, result);
+        }
+    }
+
+    /// Notes the result of a survey that was made in the host's present state, with the catalogue of this digest.
+    fn take_in(&mut self, record: &HostRecord, standing: &mut Standing, digest: String, result: SurveyResult) {
+        let id = &record.host.id;
+        match result {
             Ok(survey) => {
                 after_survey(standing, survey.installed);
-                (standing.read_in, standing.read_at) = (read_in, Timestamp::now().micros());
-                (standing.catalogue, standing.fault) = (catalogue, survey.faults.join("; "));
+                standing.read_in = record.life.version.micros();
+                standing.read_at = Timestamp::now().micros();
+                standing.catalogue = digest;
+                standing.fault = survey.faults.join("; ");
                 self.retries.remove(id);
             }
             Err(fault) => {
-                let pause = self.retries.get(id).map_or(RETRY.0, |(_, pause)| RETRY.1.min(*pause * 2));
-                self.retries.insert(id.clone(), (Instant::now() + pause, pause));
+                let pause = match self.retries.get(id) {
+                    Some(last) => LONGEST_RETRY_PAUSE.min(last.pause * 2),
+                    None => FIRST_RETRY_PAUSE,
+                };
+                self.retries.insert(id.clone(), Retry { at: steady_now() + pause, pause });
                 standing.fault = fault;
             }
         }
     }
 
-    fn begin_survey(&mut self, site: &SiteCache, record: &Arc<HostRecord>, catalogue: &Arc<Catalogue>, digest: &str) {
+    /// Returns the survey of a host for the caller to run, or `None` if the host may not be read now.
+    fn prepare_survey(
+        &self,
+        site: &SiteCache,
+        record: &Arc<HostRecord>,
+        catalogue: &Arc<Catalogue>,
+    ) -> Option<impl Future<Output = SurveyResult> + Send + use<>> {
         let id = &record.host.id;
-        if self.running.len() >= SURVEYS.0
-            || self.running.contains_key(id)
-            || self.retries.get(id).is_some_and(|(at, _)| *at > Instant::now())
-        {
-            return;
+        let awaits_retry = self.retries.get(id).is_some_and(|retry| retry.at > steady_now());
+        if self.running.len() >= MAX_SURVEYS || self.running.contains_key(id) || awaits_retry {
+            return None;
         }
-        let Ok(permit) = self.site.management().explore(site, &record.host.bmc) else { return };
-        let (bmc, host, wanted) = (Arc::clone(&self.bmc), Arc::clone(record), Arc::clone(catalogue));
-        let image = self.settings.dpu_image.clone();
-        let task = tokio::spawn(async move {
+        let permit = self.site.management().explore(site, &record.host.bmc).ok()?;
+        let bmc = Arc::clone(&self.bmc);
+        let record = Arc::clone(record);
+        let catalogue = Arc::clone(catalogue);
+        let dpu_image = self.settings.dpu_image.clone();
+        Some(async move {
             let _permit = permit;
-            let mut machines = std::iter::once(&host.host.id).chain(host.dpus.iter().map(|dpu| &dpu.id));
-            if let Some(doubt) =
-                machines.find_map(|machine| bmc_identity::doubt(&host, machine).map(|why| why.to_string()))
-            {
-                return Err(format!("a BMC may be another machine's: {doubt}"));
+            check_identities(&record)?;
+            let survey = Survey::of(&*bmc, &record, &catalogue, dpu_image.as_deref());
+            match tokio::time::timeout(SURVEY_TIME_LIMIT, survey).await {
+                Ok(result) => result.map_err(|error| error.to_string()),
+                Err(_) => Err("its BMCs are too slow".to_owned()),
             }
-            let survey = tokio::time::timeout(SURVEYS.1, Survey::of(&*bmc, &host, &wanted, image.as_deref())).await;
-            survey.map_err(|_| "its BMCs are too slow".to_owned())?.map_err(|error| error.to_string())
-        });
-        let running = Running { read_in: record.life.version.micros(), catalogue: digest.to_owned(), task };
-        self.running.insert(id.clone(), running);
+        })
     }
 
     fn use_of(&self, record: &HostRecord, switches: &rules::Site) -> Use {
@@ -146,9 +195,13 @@ impl UpdateWatch {
 
     fn offer(&self, records: &[Arc<HostRecord>], standings: &mut [Standing], digest: &str) {
         if !self.settings.automatic || standings.iter().all(|standing| standing.outdated().next().is_none()) {
-            return standings.iter_mut().for_each(|standing| standing.offered.clear());
+            for standing in standings {
+                standing.offered.clear();
+            }
+            return;
         }
-        let (mut progress, mut hosts) = (Progress::default(), Vec::new());
+        let mut progress = Progress::default();
+        let mut hosts = Vec::new();
         let switches = rules::Site { firmware_check: false, ..self.site.switches().clone() };
         for (record, standing) in records.iter().zip(&*standings) {
             progress.add(record, standing);
@@ -160,12 +213,21 @@ impl UpdateWatch {
                 standing,
             });
         }
-        let rules = self.site.packs().rules().current();
-        let percent = rules.limits().find(|(name, _)| *name == PERCENT_FREE).map(|(_, percent)| percent);
+        let offers = offers(&hosts, &progress, self.percent_free());
+        for (standing, offered) in standings.iter_mut().zip(offers) {
+            standing.offered = offered;
+        }
+    }
+
+    /// Returns the share of a type's free hosts that gets no offer.
+    fn percent_free(&self) -> usize {
         // Hosts that no tenant may get need not stay free.
-        let percent = percent.filter(|_| !switches.outdated_firmware_prevents_allocations).unwrap_or_default();
-        let offers = offers(&hosts, &progress, usize::try_from(percent).unwrap_or_default());
-        standings.iter_mut().zip(offers).for_each(|(standing, offered)| standing.offered = offered);
+        if self.site.switches().outdated_firmware_prevents_allocations {
+            return 0;
+        }
+        let rules = self.site.packs().rules().current();
+        let limit = rules.limits().find(|(name, _)| *name == PERCENT_FREE);
+        limit.and_then(|(_, percent)| usize::try_from(percent).ok()).unwrap_or_default()
     }
 
     async fn store(&self, changed: &[(&HostRecord, &Standing)]) -> Result<(), StoreError> {
@@ -184,15 +246,27 @@ impl UpdateWatch {
     }
 }
 
+/// Fails if the BMC of the host, or that of one of its DPUs, may belong to another machine.
+fn check_identities(record: &HostRecord) -> Result<(), String> {
+    let dpus = record.dpus.iter().map(|dpu| &dpu.id);
+    for machine in std::iter::once(&record.host.id).chain(dpus) {
+        if let Some(doubt) = bmc_identity::doubt(record, machine) {
+            return Err(format!("a BMC may be another machine's: {doubt}"));
+        }
+    }
+    Ok(())
+}
+
 /// Whether a host's BMCs are to be read. While it is on its way somewhere, only a changed catalogue is a reason.
 fn is_due(record: &HostRecord, rules: &RuleSet, standing: &Standing, digest: &str) -> bool {
-    let (state, is_other) = (&record.life.state, standing.catalogue != digest);
+    let state = &record.life.state;
+    let has_other_catalogue = standing.catalogue != digest;
     if rules.is_for(Purpose::Free, state) || rules.is_for(Purpose::InUse, state) {
         let is_old = Timestamp::now().since(Timestamp::from_micros(standing.read_at)) > READ_AGAIN;
-        return is_other || is_old || !standing.is_fresh(record);
+        return has_other_catalogue || is_old || !standing.is_fresh(record);
     }
     let is_set_up = standing.read_at > 0 || record.instance.is_some();
-    is_other
+    has_other_catalogue
         && is_set_up
         && standing.tried.is_empty()
         && !rules.purposes().is_update(state.as_str())
@@ -210,7 +284,9 @@ impl Driver for UpdateWatch {
     }
 
     async fn pass(&mut self) -> Result<(), PassError> {
-        let (began, site, catalogue) = (Instant::now(), self.site.store().cached().await?, self.firmware.catalogue());
+        let began = steady_now();
+        let site = self.site.store().cached().await?;
+        let catalogue = self.firmware.catalogue();
         if began < self.rests_until {
             return Ok(());
         }
@@ -230,18 +306,30 @@ impl Driver for UpdateWatch {
             let rules = self.site.packs().rules().of(record);
             follow(standing, record, &rules);
             self.end_survey(record, standing).await;
-            if is_due(record, &rules, standing, &digest) {
-                self.begin_survey(&site, record, &catalogue, &digest);
+            if !is_due(record, &rules, standing, &digest) {
+                continue;
+            }
+            let Some(survey) = self.prepare_survey(&site, record, &catalogue) else { continue };
+            if self.is_one_by_one {
+                let result = survey.await;
+                self.take_in(record, standing, digest.clone(), result);
+            } else {
+                let read_in = record.life.version.micros();
+                let running = Running { read_in, catalogue: digest.clone(), task: tokio::spawn(survey) };
+                self.running.insert(record.host.id.clone(), running);
             }
         }
         self.offer(&records, &mut standings, &digest);
-        // At most a twentieth of a core.
-        self.rests_until = began + began.elapsed() * 20;
-        let changed = records.iter().zip(&standings).zip(&before).filter(|((_, now), before)| now != before);
-        let mut changed: Vec<_> = changed.map(|((record, standing), _)| (&**record, standing)).collect();
+        self.rests_until = began + steady_now().duration_since(began) * REST_FACTOR;
+        let mut changed = Vec::new();
+        for (place, standing) in standings.iter().enumerate() {
+            if *standing != before[place] {
+                changed.push((&*records[place], standing));
+            }
+        }
         // An offer is taken back before another host gets it.
         changed.sort_by_key(|(_, standing)| !standing.offered.is_empty());
-        for some in changed.chunks(100) {
+        for some in changed.chunks(HOSTS_PER_COMMIT) {
             self.store(some).await?;
         }
         Ok(())

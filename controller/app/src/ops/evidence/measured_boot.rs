@@ -2,8 +2,8 @@
 
 use attestation::Challenged;
 use fleet::{
-    HostRecord,
-    boot::{BootRecord, Distrust, EVIDENCE, PINNED, Pinned, RUNNING, Verdict},
+    Found, HostRecord,
+    boot::{BootRecord, Distrust, EVIDENCE, PINNED, Pinned, RUNNING, Running, Verdict},
 };
 use proto::{
     MachineId,
@@ -50,15 +50,9 @@ impl Operations {
         // The image may have been replaced between the script and the download.
         let served = self.required_boot_service()?.served().await;
         let mut tx = self.begin_even_if_paused(caller).await?;
-        let (record, now) = (tx.host_record(id).await?, Timestamp::now());
-        check_readable(&record)?;
-        let Some(running) = RUNNING.of(&record).filter(|_| has_no_tenant(&record, &self.queries.rules().of(&record)))
-        else {
-            let name = &record.host.name;
-            return Err(OpError::FailedPrecondition(format!(
-                "nothing is expected of this boot of {name}: it has to restart"
-            )));
-        };
+        let record = tx.host_record(id).await?;
+        let now = Timestamp::now();
+        let running = self.running_boot(&record)?;
         let evidence = match step {
             Step::Keys(keys) => match challenge(&record, &keys, &policy) {
                 Ok((challenge, challenged)) => {
@@ -79,16 +73,45 @@ impl Operations {
             }
             Step::Fault(fault) => Evidence::NoTpm(tpm_fault(&fault.kind), cut(&fault.detail, 300)),
         };
-        let (mut shown, began_at) = (running.value, running.at);
-        shown.has_evidence = true;
-        tx.put_finding(id, &RUNNING.finding(&shown, began_at)).await?;
-        store_evidence(&mut tx, &record, &policy, &evidence, now).await?;
+        store_evidence(&mut tx, &record, &policy, running, &evidence, now).await?;
         tx.commit().await.map(|()| response)
+    }
+
+    /// Takes evidence as if [`Self::attest_boot`] had verified it, for simulated hosts, which have no TPM. No interface
+    /// calls this, and the shipped daemon is built without it.
+    #[cfg(feature = "simulated")]
+    pub async fn attest_simulated_boot(
+        &self,
+        caller: &Caller,
+        id: &MachineId,
+        evidence: &Evidence,
+    ) -> Result<(), OpError> {
+        caller.require(Permission::ReportHostResults)?;
+        caller.authorize_for(id)?;
+        let policy = self.required_policy()?;
+        let mut tx = self.begin_even_if_paused(caller).await?;
+        let record = tx.host_record(id).await?;
+        let running = self.running_boot(&record)?;
+        store_evidence(&mut tx, &record, policy, running, evidence, Timestamp::now()).await?;
+        tx.commit().await
+    }
+
+    /// Returns the boot whose evidence is expected. Fails if none has enrolled, or if the host has a tenant.
+    fn running_boot(&self, record: &HostRecord) -> Result<Found<Running>, OpError> {
+        check_readable(record)?;
+        if let Some(running) = RUNNING.of(record)
+            && has_no_tenant(record, &self.queries.rules().of(record))
+        {
+            return Ok(running);
+        }
+        let name = &record.host.name;
+        Err(OpError::FailedPrecondition(format!("nothing is expected of this boot of {name}: it has to restart")))
     }
 
     /// A host's last evidence, and how it differs from what the site approves.
     pub async fn host_attestation(&self, caller: &Caller, host: &str) -> Result<site::HostAttestation, OpError> {
-        let (site, policy) = (self.view(caller).await?, self.required_policy()?);
+        let site = self.view(caller).await?;
+        let policy = self.required_policy()?;
         let record = crate::ops::names::cached_host(&site, host)?;
         let Some(verdict) = Verdict::of(&record, policy) else {
             return Ok(site::HostAttestation { verdict: "unmeasured".to_owned(), ..Default::default() });
@@ -174,10 +197,13 @@ async fn store_evidence(
     tx: &mut Change<'_>,
     record: &HostRecord,
     policy: &Policy,
+    mut running: Found<Running>,
     evidence: &Evidence,
     now: Timestamp,
 ) -> Result<(), OpError> {
     let id = &record.host.id;
+    running.value.has_evidence = true;
+    tx.put_finding(id, &RUNNING.finding(&running.value, running.at)).await?;
     let trusted = Verdict::of(record, policy).filter(|last| last.distrust().is_none());
     let pinned = match (PINNED.of(record), trusted.as_ref().and_then(Verdict::quoted), evidence) {
         (Some(mut pinned), Some(last), _) => {
@@ -201,7 +227,8 @@ async fn store_evidence(
 }
 
 fn attestation_to_proto(verdict: &Verdict<'_>) -> site::HostAttestation {
-    let (distrust, quoted) = (verdict.distrust(), verdict.quoted());
+    let distrust = verdict.distrust();
+    let quoted = verdict.quoted();
     let text = |digest: Option<&Digest>| digest.map(ToString::to_string).unwrap_or_default();
     let programs = quoted.iter().flat_map(|quoted| &quoted.programs).map(|program| site::MeasuredProgram {
         digest: program.digest.to_string(),
