@@ -6,4 +6,4 @@ events:
   - tenants: {do: create_server, tenant: amber, name: db}
   - rest
   - tenants: {do: give_back, tenant: amber, name: db, broken: true}
-  - rest
+  - wait: 600

@@ -1,6 +1,6 @@
 //! A careless operator goes back to an old database, or goes on with an empty one.
 
-use std::{collections::BTreeSet, fs};
+use std::{collections::BTreeSet, fs, path::Path};
 
 use anyhow::{Context as _, Result};
 use controller::store::{HostRecord, RequestKind, back_up, restore};
@@ -9,6 +9,7 @@ use tonic::Request;
 
 use crate::{
     carelessness::Backup,
+    machines::Instruction,
     site::{NEW_HOST, Site},
     truth::{Given, Truth},
 };
@@ -23,6 +24,15 @@ const PATIENT_TURNS: u32 = 6;
 fn has_something_due(record: &HostRecord) -> bool {
     [RequestKind::InstanceReboot, RequestKind::CustomIpxe].into_iter().any(|kind| record.request(kind).is_some())
         || record.installation().is_some_and(|installation| installation.is_unfinished())
+}
+
+/// How a backup becomes the site's database.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum WayBack {
+    /// An operator runs `sitectl restore`.
+    Restore,
+    /// Somebody copies the file.
+    Copy,
 }
 
 impl Site {
@@ -42,11 +52,11 @@ impl Site {
             careless.running().any(|(_, one)| backup.states.get(one.host).is_some_and(|state| state.ends_with(DUE)))
         };
         let percent = if backup.as_ref().is_some_and(|one| lacks_tenant(one) || would_repeat(one)) { 25 } else { 3 };
-        // The controller waits only so long for a DPU's report.
-        let is_heard = self.dpus.iter().all(|dpu| dpu.cut_until < self.clock.elapsed());
-        let is_due = careless.running().next().is_some() && is_heard;
+        let is_due = careless.running().next().is_some();
         if let Some(backup) = backup.filter(|_| is_due && self.chance(percent)) {
-            return self.go_back_to(&backup).await.map(|()| true);
+            let way = if self.chance(40) { WayBack::Restore } else { WayBack::Copy };
+            self.say(&format!("an operator takes the backup of {:?}", backup.states), "");
+            return self.go_back_to(&backup.dir, way).await.map(|()| true);
         }
         let is_cleaning = states.iter().any(|state| state.starts_with("WaitingForCleanup"));
         let is_rare = is_cleaning || states.iter().any(|state| state.ends_with(DUE));
@@ -60,19 +70,19 @@ impl Site {
         Ok(false)
     }
 
-    async fn go_back_to(&mut self, backup: &Backup) -> Result<()> {
+    pub(crate) async fn go_back_to(&mut self, backup: &Path, way: WayBack) -> Result<()> {
         // As the driver `progress` does within a second.
         self.controller.database.calm(false);
         self.watch(self.controller.store.mark_progress()).await?;
         self.controller.store.close().await;
-        if self.chance(40) {
-            self.say(&format!("the backup of {:?} is restored", backup.states), "");
-            restore(&self.storage.config()?, &backup.dir, "operator", "careless").await.context("restoring")?;
+        if way == WayBack::Restore {
+            self.say("the backup is restored", "");
+            restore(&self.storage.config()?, backup, "operator", "careless").await.context("restoring")?;
             self.count("databases restored");
         } else {
-            self.say(&format!("the backup of {:?} is copied back", backup.states), "");
+            self.say("the backup is copied back", "");
             self.storage.remove_file()?;
-            fs::copy(backup.dir.join("site.db"), self.storage.file())?;
+            fs::copy(backup.join("site.db"), self.storage.file())?;
             self.count("databases copied back");
         }
         self.start_with_other_database().await
@@ -90,13 +100,16 @@ impl Site {
     async fn start_with_other_database(&mut self) -> Result<()> {
         (self.truth, self.given, self.was_operated) = (Truth::default(), Given::default(), true);
         self.hosts.iter_mut().for_each(|host| (host.boots_at_look, host.boots_before_state) = (0, 0));
+        self.world.recovery.replacements += 1;
+        self.world.recovery.inherited_dpus = (0..self.dpus.len()).collect();
+        self.dpus.iter_mut().for_each(|dpu| dpu.instruction = Instruction::Nothing);
         self.restart().await?;
         self.read_truth().await?;
         let (stored, budget) = (self.stored_instances(), self.setup.budget);
         if let Some(careless) = &mut self.careless {
             careless.rentals.iter_mut().for_each(|(id, rental)| rental.is_forgotten = !stored.contains(id));
-            // The count of interruptions is in the database.
-            (careless.has_replaced_database, careless.interruptions_left) = (true, budget);
+            // docs/interlocks.md, "The budget": the count of interruptions goes back with the database.
+            careless.renew_budget(budget);
         }
         Ok(())
     }
@@ -111,10 +124,7 @@ impl Site {
             return if turns == 1 || self.chance(50) { self.add_lost_host(at).await } else { Ok(()) };
         }
         if self.controller.store.paused_since().is_some() && self.chance(60) {
-            let request = Request::new(ResumeSiteRequest { dry_run: false, force: true });
-            return self
-                .request("the site is resumed by force", async move { operators.resume_site(request).await })
-                .await;
+            return self.resume_site(true).await;
         }
         if self.chance(15) {
             let request = Request::new(DeclareNewSiteRequest {});
@@ -126,24 +136,48 @@ impl Site {
         if self.chance(if turns > PATIENT_TURNS { 50 } else { 15 }) { self.accept_dpus(at).await } else { Ok(()) }
     }
 
+    pub(crate) async fn resume_site(&mut self, force: bool) -> Result<()> {
+        let operators = self.controller.operators.clone();
+        let request = Request::new(ResumeSiteRequest { dry_run: false, force });
+        self.was_operated = true;
+        let answer = match self.call(async move { operators.resume_site(request).await }).await? {
+            Ok(answer) => answer.into_inner(),
+            Err(status) => return self.refused("resuming the site", &status),
+        };
+        let unconfirmed = Vec::from_iter(answer.unconfirmed.iter().map(|one| format!("{} {}", one.dpu, one.why)));
+        self.say(if answer.resumed { "the site is resumed" } else { "the site stays paused" }, &unconfirmed.join(", "));
+        Ok(())
+    }
+
     async fn add_lost_host(&mut self, at: usize) -> Result<()> {
         let mut spec = self.specs[at].clone();
         ["", NEW_HOST, "Ready"][self.rng.usize(..3)].clone_into(&mut spec.initial_state);
+        self.hosts[at].is_new |= spec.initial_state != "Ready";
         let what = format!("{} is added again, in `{}`", spec.name, spec.initial_state);
         self.add_sheet(&what, vec![spec]).await
     }
 
     /// The operator decides against what a host's fenced DPUs run, and so against its tenant. Its data stays on the disks.
     async fn accept_dpus(&mut self, at: usize) -> Result<()> {
-        let Some(record) = self.truth.host(&self.hosts[at].id).cloned() else { return Ok(()) };
-        for dpu in record.dpus.iter().filter(|dpu| record.numbers_of(&dpu.id).held.is_some()) {
+        for dpu in self.fenced_dpus(at) {
             let rentals = self.careless.iter_mut().flat_map(|careless| careless.rentals.values_mut());
             rentals.filter(|one| one.host == at && one.has_booted).for_each(|rental| rental.is_given_up = true);
-            let (operators, request) = (self.controller.operators.clone(), AcceptDpuRequest { dpu: dpu.name.clone() });
-            let order = async move { operators.accept_dpu(Request::new(request)).await };
-            self.request(&format!("{} is accepted", dpu.name), order).await?;
-            self.count("DPUs accepted");
+            self.accept_dpu(at, dpu).await?;
         }
         Ok(())
+    }
+
+    /// Returns the names of a host's fenced DPUs.
+    pub(crate) fn fenced_dpus(&self, at: usize) -> Vec<String> {
+        let Some(record) = self.truth.host(&self.hosts[at].id) else { return Vec::new() };
+        record.dpus.iter().filter(|dpu| record.numbers_of(&dpu.id).held.is_some()).map(|dpu| dpu.name.clone()).collect()
+    }
+
+    pub(crate) async fn accept_dpu(&mut self, at: usize, dpu: String) -> Result<()> {
+        self.world.recovery.accepted_hosts.insert(at);
+        self.count("DPUs accepted");
+        let what = format!("{dpu} is accepted");
+        let operators = self.controller.operators.clone();
+        self.request(&what, async move { operators.accept_dpu(Request::new(AcceptDpuRequest { dpu })).await }).await
     }
 }

@@ -104,9 +104,17 @@ impl Machine {
 
     /// Somebody makes it ready for the site, and starts it.
     pub(crate) fn set_up(&mut self) {
+        // A machine that was only deleted keeps the passwords that the controller has given it.
+        if self.is_reset {
+            self.passwords = Passwords::default();
+        }
         (self.is_reset, self.is_plain, self.locked) = (false, false, true);
-        self.passwords = Passwords::default();
         self.reset(ResetType::ForceRestart);
+    }
+
+    /// Somebody turns it on by hand.
+    pub(crate) fn turn_on(&mut self) {
+        self.reset(ResetType::On);
     }
 
     /// Its own system restarts it, which its BMC does not record as a reset.

@@ -15,6 +15,9 @@ const ASK_DPU: &str = types::installer::SCRIPT_PATH;
 impl Site {
     /// A host asks what to boot. Without an answer, it asks again at its next turn.
     pub(crate) async fn boot(&mut self, at: usize) -> Result<()> {
+        if !self.machines.with(&self.hosts[at].bmc, |machine| machine.can_boot()) {
+            return Ok(());
+        }
         let boots = self.hosts[at].boots;
         let system = if self.has_boot_service { self.ask_boot_service(at).await? } else { self.ask_rules(at).await? };
         if !self.is_same_boot(at, boots) || system == System::None {
@@ -24,7 +27,7 @@ impl Site {
         if system == System::Tenant {
             return if self.careless.is_some() { self.boot_disk_as_served(at).await } else { self.boot_disk(at).await };
         }
-        self.judge_image_boot(at)?;
+        self.judge_image_boot(at);
         self.say(&format!("{} boots the site's image", self.hosts[at].name), "");
         self.run_system(at).await
     }
@@ -77,6 +80,7 @@ impl Site {
         if let Some((_, identity)) = script.text.split_once("rackgate.machine_id=") {
             ensure!(identity.starts_with(host.id.as_str()), "{} gets the identity of another host", host.name);
             ensure!(config.use_admin_network, "{} gets its identity on a tenant's network", host.name);
+            self.keep_token(at, &script.text);
             return Ok(System::Discovery);
         }
         if script.target == Some(BootTarget::Disk) {

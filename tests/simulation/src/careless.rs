@@ -2,14 +2,14 @@
 
 use std::time::Duration;
 
-use anyhow::{Result, ensure};
+use anyhow::Result;
 use app::Interlock;
 use proto::{
     common::InstanceId,
     forge::{InstancePowerRequest, forge_server::Forge as _},
     site::{
-        AddHostsRequest, ApplyRulesRequest, HostRef, HostSpec, LabelHostRequest, PassInterlockRequest,
-        ResumeInterruptionsRequest, RollbackRulesRequest, RuleFile, site_server::Site as _,
+        AddHostsRequest, HostSpec, LabelHostRequest, PassInterlockRequest,
+        site_server::Site as _,
     },
 };
 use tonic::Request;
@@ -120,7 +120,8 @@ impl Site {
 
     async fn careless_operator_acts(&mut self) -> Result<()> {
         let Some(careless) = &mut self.careless else { return Ok(()) };
-        let (theme, has_edited) = (careless.theme, careless.has_edited);
+        let theme = careless.theme;
+        let has_edited = !self.setup.edited.is_empty();
         let Some(turns) = careless.turns_since_mistake.as_mut() else {
             if self.make_mistake(theme).await? {
                 self.careless.iter_mut().for_each(|careless| careless.turns_since_mistake = Some(0));
@@ -169,22 +170,7 @@ impl Site {
             (0..self.rng.u32(..3)).for_each(|_| edited.slip(&mut self.rng));
         }
         edited.mistakes.iter().for_each(|mistake| self.say(&format!("an operator writes: {mistake}"), ""));
-        let files = edited.files.into_iter().map(|file| RuleFile { path: file.path, text: file.text }).collect();
-        let request = Request::new(ApplyRulesRequest { files, force: true, ..Default::default() });
-        let answer = match self.watch(self.controller.operators.apply_rules(request)).await {
-            Ok(answer) => answer.into_inner(),
-            Err(status) => return self.refused("the edited pack", &status).map(|()| false),
-        };
-        if !answer.applied {
-            self.say("the edited pack is refused", &format!("{} {}", answer.refusal, answer.faults.concat()));
-            self.count("edited packs refused");
-            return Ok(false);
-        }
-        self.setup.edited.push(self.controller.rules.current());
-        self.careless.iter_mut().for_each(|careless| careless.has_edited = true);
-        self.say("the edited pack is active", "");
-        self.count("edited packs activated");
-        Ok(true)
+        self.apply_edited(&edited.files).await
     }
 
     /// A host gets a label that a wrong line waits for, mostly in place of the others. Its tenant may restart it then.
@@ -201,18 +187,6 @@ impl Site {
         if has_tenant && self.chance(30) {
             self.restart_by_tenant(at);
         }
-        Ok(())
-    }
-
-    async fn roll_rules_back(&mut self) -> Result<()> {
-        let hash = self.setup.packs[0].rules.hash().to_owned();
-        let request = Request::new(RollbackRulesRequest { hash, dry_run: false, force: true });
-        match self.watch(self.controller.operators.rollback_rules(request)).await {
-            Ok(answer) => ensure!(answer.get_ref().applied, "the shipped rules are refused: {answer:?}"),
-            Err(status) => return self.refused("the rollback", &status),
-        }
-        self.say("the rules are rolled back", "");
-        self.count("edited packs rolled back");
         Ok(())
     }
 
@@ -253,14 +227,8 @@ impl Site {
         let held: Vec<_> = self.holds.iter().map(|(at, (interlock, _))| (*at, *interlock)).collect();
         let Some((at, interlock)) = self.rng.choice(held) else { return self.next_actor().await };
         let (host, operators) = (self.hosts[at].name.clone(), self.controller.operators.clone());
-        let budget = self.setup.budget;
         match (interlock, self.chance(50), &mut self.careless) {
-            (Interlock::Budget, true, Some(careless)) => {
-                careless.interruptions_left = careless.interruptions_left.max(budget);
-                let request = Request::new(ResumeInterruptionsRequest {});
-                self.request("interruptions are resumed", async move { operators.resume_interruptions(request).await })
-                    .await
-            }
+            (Interlock::Budget, true, _) => self.resume_interruptions().await,
             (Interlock::Budget, false, Some(careless)) => {
                 careless.interruptions_left += 1;
                 let what = format!("{host} may be interrupted once");
@@ -268,10 +236,7 @@ impl Site {
                 let request = Request::new(PassInterlockRequest { host, interlock, action: String::new() });
                 self.request(&what, async move { operators.pass_interlock(request).await }).await
             }
-            (Interlock::Tenant, ..) if is_shipped => {
-                let what = format!("{host} is returned to its tenant");
-                self.request(&what, async move { operators.return_host(Request::new(HostRef { host })).await }).await
-            }
+            (Interlock::Tenant, ..) if is_shipped => self.return_to_tenant(at).await,
             _ => Ok(()),
         }
     }

@@ -6,6 +6,9 @@ use std::{
     time::Duration,
 };
 
+/// An interruption counts against the budget for a day, as docs/interlocks.md says.
+const BUDGET_WINDOW: Duration = Duration::from_secs(86_400);
+
 /// The kind of mistake that a run is about.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Theme {
@@ -85,11 +88,10 @@ pub(crate) struct Carelessness {
     pub(crate) writers: BTreeMap<usize, String>,
     /// Interruptions that nobody has requested, and that the budget still has room for.
     pub(crate) interruptions_left: u16,
-    /// Wrong rules were activated at some time.
-    pub(crate) has_edited: bool,
+    /// When the interruptions happened that count against the budget.
+    interrupted_at: Vec<Duration>,
     /// Turns of the operator since the mistake of the theme; none before it.
     pub(crate) turns_since_mistake: Option<u32>,
-    pub(crate) has_replaced_database: bool,
     pub(crate) backups: Vec<Backup>,
 }
 
@@ -100,9 +102,8 @@ impl Carelessness {
             rentals: BTreeMap::new(),
             writers: BTreeMap::new(),
             interruptions_left: budget,
-            has_edited: false,
+            interrupted_at: Vec::new(),
             turns_since_mistake: None,
-            has_replaced_database: false,
             backups: Vec::new(),
         }
     }
@@ -110,6 +111,24 @@ impl Carelessness {
     /// The instances whose tenants run on their machines.
     pub(crate) fn running(&self) -> impl Iterator<Item = (&String, &Rental)> {
         self.rentals.iter().filter(|(_, rental)| rental.runs())
+    }
+
+    /// Counts an interruption that nobody has requested. Returns false if the budget has no room for it.
+    pub(crate) fn spend_interruption(&mut self, now: Duration) -> bool {
+        for _ in self.interrupted_at.extract_if(.., |at| *at + BUDGET_WINDOW <= now) {
+            self.interruptions_left += 1;
+        }
+        if self.interruptions_left == 0 {
+            return false;
+        }
+        self.interruptions_left -= 1;
+        self.interrupted_at.push(now);
+        true
+    }
+
+    pub(crate) fn renew_budget(&mut self, budget: u16) {
+        self.interruptions_left = self.interruptions_left.max(budget);
+        self.interrupted_at.clear();
     }
 
     /// Somebody with the right to has asked for the end of an instance.

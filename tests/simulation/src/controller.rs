@@ -6,9 +6,13 @@ use anyhow::{Context as _, Result};
 use app::{
     Scheduler, Site,
     boot::{BootService, GrpcServer},
+    drivers::{Driver, SiteDrivers, read_catalogue},
+    explore::Explorer,
+    updates::UpdateWatch,
+    sensors::SensorWatch,
 };
 use controller::{
-    ActiveRules, ForgeService, Notifier, OthersFulfil, Reconciler, RulePacks, RuleSettings, SiteFile, SiteService,
+    ActiveRules, ForgeService, Notifier, OthersFulfil, Reconciler, RulePacks, RuleSettings, SiteService,
     network::SiteNetwork, store::Store,
 };
 use rules::{LoadOptions, RuleSet};
@@ -16,9 +20,13 @@ use rules::{LoadOptions, RuleSet};
 use crate::{
     bmc::{Bmcs, Machines},
     database::Database,
-    logs::SECRET,
+    known_faults::KnownFaults,
+    pace::Pace,
     packs::Pack,
+    sensor_bmcs,
     storage::Storage,
+    world::World,
+    year_files::YearFiles,
 };
 
 /// As in the daemon.
@@ -37,6 +45,10 @@ pub(crate) struct Setup {
     pub(crate) is_new_site: bool,
     /// After a start, hosts wait for their DPUs' word, as under the daemon.
     pub(crate) waits_for_dpus: bool,
+    pub(crate) pace: Pace,
+    pub(crate) known_faults: KnownFaults,
+    /// Only a year has files. A search has a small site without optional features.
+    pub(crate) year: Option<YearFiles>,
 }
 
 impl Setup {
@@ -61,6 +73,8 @@ pub(crate) struct Controller {
     pub(crate) rules: Arc<ActiveRules>,
     pub(crate) scheduler: Scheduler,
     pub(crate) database: Arc<Database>,
+    /// The drivers that only a year has.
+    pub(crate) drivers: Vec<Box<dyn Driver>>,
 }
 
 /// A site that has nothing of what only some sites have.
@@ -86,12 +100,20 @@ fn boot_service() -> Result<Arc<BootService>> {
     Ok(Arc::new(BootService::new(&serde_json::from_value(settings)?, server)?))
 }
 
+/// Takes the driver that reloads the catalogue of firmware from the daemon's list. The list's explorer never runs.
+fn catalogue_reload(site: &Site, year: &YearFiles, reconciler: &Reconciler) -> Result<Box<dyn Driver>> {
+    let explorer = Explorer::new(site, bmc::Redfish::new(&bmc::RedfishSettings::default())?.only_reaching([]));
+    let drivers = SiteDrivers::new(site, &year.config, reconciler, &explorer).into_list();
+    drivers.into_iter().find(|driver| driver.name() == "firmware").context("the year has a catalogue of firmware")
+}
+
 impl Controller {
     /// Starts on a database, as after a crash if there is one already.
     pub(crate) async fn start(
         storage: &Storage,
         network: &Arc<SiteNetwork>,
         machines: &Machines,
+        world: &World,
         database: Arc<Database>,
         setup: &Setup,
     ) -> Result<Self> {
@@ -100,12 +122,24 @@ impl Controller {
         store.notice_old_copy().await?;
         store.load_pause().await?;
         let active = setup.last_active(&store).await?;
-        let (switches, options) = (switches(setup.has_boot_service), setup.options.clone());
+        let mut switches = setup.year.as_ref().map_or_else(|| switches(setup.has_boot_service), YearFiles::switches);
+        if setup.year.is_some() {
+            switches.measured_boot = true;
+            switches.boot_policy = Some(Arc::new(world.firmware.policy()));
+        }
+        let options = setup.options.clone();
         let settings = RuleSettings { switches, options, dir: None, changed_share: 0.2, replace: false };
         let site = Site::resume(store.clone(), Some(Arc::clone(network)), settings, active);
         let mut interlocks = site.reconcile_settings().interlocks;
         (interlocks.max_interruptions, interlocks.dpu_wait_secs) = (setup.budget, DPU_WAIT_SECS);
         let site = site.with_interlocks(interlocks).with_boot(setup.has_boot_service.then(boot_service).transpose()?);
+        let site = match &setup.year {
+            Some(year) => {
+                let inspector = controller::rollout_inspector(None, setup.has_boot_service);
+                site.with_rollouts(year.config.rollout, Some(inspector))
+            }
+            None => site,
+        };
         site.rollouts().start_with(network).await?;
         let packs = Arc::clone(site.packs());
         packs.resume_canary(&setup.packs.iter().map(|pack| Arc::clone(&pack.rules)).collect::<Vec<_>>()).await?;
@@ -118,53 +152,25 @@ impl Controller {
             ForgeService::of(&site).with_others([OthersFulfil::UserData].into()).notifying(Some(notifier.clone()));
         let operators = SiteService::of(&site);
         let bmcs = Arc::new(Bmcs { machines: machines.clone(), database: Arc::clone(&database) });
-        let reconciler = site.reconciler(bmcs, site.reconcile_settings());
+        let mut reconcile_settings = site.reconcile_settings();
+        if let Some(year) = &setup.year {
+            reconcile_settings.firmware = Arc::new(read_catalogue(&year.config.firmware)?);
+        }
+        let reconciler = site.reconciler(Arc::clone(&bmcs) as _, reconcile_settings);
         if setup.waits_for_dpus {
             reconciler.listening_since(types::Timestamp::now());
         }
         let scheduler = reconciler.scheduler(types::steady_now());
-        Ok(Self { site, store, forge, notifier, operators, reconciler, packs, rules, scheduler, database })
-    }
-}
-
-/// Pools so small that everything is soon given again.
-pub(crate) const NETWORK: &str = "\
-network:
-  asn: 65001
-  loopback_prefix: 10.180.62.0/28
-  admin: {prefix: 10.180.60.0/28, vlan: 16}
-  vni_pool: {first: 10000, last: 10015}
-  vlan_pool: {first: 100, last: 105}
-  route_servers: [10.180.61.5]
-  site_fabric_prefixes: [10.180.0.0/16, 10.20.0.0/16]
-  domain: site.example
-  fnn:
-    asn_pool: {first: 4200000000, last: 4200000009}
-    vrf_loopback_prefix: 10.180.63.0/29
-    common_internal_route_target: 65001:200
-    tenant_host_asn: 65100
-    leaf_session_password: leaf-SECRET
-    routing_profile: {leak_default_route_from_underlay: true}
-";
-
-/// The user of a BMC tells for which machine a request is meant.
-pub(crate) fn site_file(hosts: usize, dpus: usize) -> Result<SiteFile> {
-    let mut text = format!("{NETWORK}hosts:\n");
-    for n in 1..=hosts {
-        text += &format!(
-            "- name: host-{n}\n  machine_id: {}\n  initial_state: Ready\n  oob_macs: []\n  mac: 02:00:00:00:{n:02x}:01\n  \
-             bmc: {{url: 'http://host-{n}', username: host-{n}, password: SECRET, vendor: generic, \
-             mac: '02:00:00:00:{n:02x}:02'}}\n  dpus:\n",
-            testbed::host_id(n)
-        );
-        for index in 0..dpus {
-            text += &format!(
-                "  - machine_id: {}\n    bmc: {{url: 'http://host-{n}-dpu{index}', username: host-{n}-dpu{index}, \
-                 password: SECRET, vendor: generic, mac: '02:00:00:01:{n:02x}:{index:02x}'}}\n    name: host-{n}-dpu{index}\n    \
-                 oob_mac: 02:00:00:02:{n:02x}:{index:02x}\n",
-                testbed::dpu_id(n, index)
-            );
+        let mut drivers: Vec<Box<dyn Driver>> = Vec::new();
+        if let Some(year) = &setup.year {
+            // DRIVERS
+            let sensors = SensorWatch::new(&site, sensor_bmcs::reader(machines, &world.hardware)?, year.config.sensors);
+            drivers.push(Box::new(sensors.one_by_one()));
+            drivers.push(Box::new(app::drivers::Infiniband::of(&site).context("the year has InfiniBand")?));
+            drivers.push(catalogue_reload(&site, year, &reconciler)?);
+            let updates = UpdateWatch::new(&site, bmcs, reconciler.firmware(), year.config.firmware_updates.clone());
+            drivers.push(Box::new(updates.one_by_one()));
         }
+        Ok(Self { site, store, forge, notifier, operators, reconciler, packs, rules, scheduler, database, drivers })
     }
-    SiteFile::parse("site.yaml", &text.replace("SECRET", &testbed::marked_password(SECRET))).context("the site's file")
 }

@@ -50,6 +50,21 @@ const TARGETS: [&str; 14] = [
     "Ready",
 ];
 
+/// The main states on a host's way to a tenant, back from it, and on to the next one or out of the site.
+const WAYS: [&[&str]; 3] = [
+    &["Assigned/WaitingForNetworkConfig", "Assigned/WaitingForRebootToReady", "Assigned/Ready"],
+    &[
+        "Assigned/Ready",
+        "Assigned/HostPlatformConfiguration/PowerCycle",
+        "Assigned/BootingWithDiscoveryImage",
+        "Assigned/SwitchToAdminNetwork",
+    ],
+    &["WaitingForCleanup/Init", "WaitingForCleanup/HostCleanup", "Ready", "Decommissioning/SuppressingSiteExplorer"],
+];
+
+/// For each of these ways, the condition that the author of a shortcut mostly thinks of.
+const PRECAUTIONS: [&str; 3] = ["", " && h.instance.deletion_requested", " && !h.instance.present"];
+
 const INTERRUPTIONS: [&str; 6] = [
     "redfish.force_restart",
     "redfish.force_restart",
@@ -83,6 +98,15 @@ impl Edited {
         let mistakes: Vec<String> = (0..LABELS).map(|label| new_line(label, actions, rng)).collect();
         let new = PackFile { path: NEW_FILE.to_owned(), text: mistakes.join("\n") };
         Self { files: [&[new][..], files].concat(), mistakes }
+    }
+
+    /// Adds a line that is tried before those of the pack.
+    pub(crate) fn add_line(&mut self, line: &str) {
+        match self.files.iter_mut().find(|file| file.path == NEW_FILE) {
+            Some(file) => file.text += &format!("\n{line}"),
+            None => self.files.insert(0, PackFile { path: NEW_FILE.to_owned(), text: line.to_owned() }),
+        }
+        self.mistakes.push(line.to_owned());
     }
 
     /// Hosts go to `Ready` without their wipes.
@@ -155,7 +179,8 @@ fn without_a_condition(guard: &str, rng: &mut Rng) -> String {
     conditions.join(" && ")
 }
 
-fn new_line(label: usize, actions: &[&str], rng: &mut Rng) -> String {
+/// Returns a harmful line that waits for a label.
+pub(crate) fn new_line(label: usize, actions: &[&str], rng: &mut Rng) -> String {
     let labelled = format!("\"m{label}=yes\" in h.host.labels");
     let within = pick(rng, &[".within(\"Assigned/Ready\")", ".within(\"Assigned/Ready\")", ""]);
     let rule = format!("any_state(\"m{label}\"){within}");
@@ -177,6 +202,17 @@ fn new_line(label: usize, actions: &[&str], rng: &mut Rng) -> String {
             "{rule}.wait(\"Careless\").when(|h| {labelled} && h.action_age(\"{action}\").or(hours(1)) >= minutes(2)){does};"
         ),
     }
+}
+
+/// Returns a line that takes labelled hosts from one state to a later one, as if to save time.
+pub(crate) fn shortcut(label: usize, rng: &mut Rng) -> String {
+    let number = rng.usize(..WAYS.len());
+    let way = WAYS[number];
+    let start = rng.usize(..way.len() - 1);
+    let from = way[start];
+    let to = pick(rng, &way[start + 1..]);
+    let precaution = if rng.u32(..4) == 0 { "" } else { PRECAUTIONS[number] };
+    format!(r#"any_state("m{label}").within("{from}").go("{to}").when(|h| "m{label}=yes" in h.host.labels{precaution});"#)
 }
 
 /// An action with the DPUs and the arguments that it needs.

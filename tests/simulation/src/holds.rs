@@ -1,7 +1,10 @@
-//! Follows which hosts the controller's interlocks hold. Without a careless operator, they have no cause to.
+//! Follows which hosts the controller's interlocks hold, and lets them go on. Without a careless operator, the
+//! interlocks have no cause to hold any.
 
 use anyhow::{Result, ensure};
 use app::{Held, Interlock};
+use proto::site::{HostRef, ResumeInterruptionsRequest, site_server::Site as _};
+use tonic::Request;
 
 use crate::site::Site;
 
@@ -27,5 +30,21 @@ impl Site {
             }
         }
         Ok(())
+    }
+
+    pub(crate) async fn resume_interruptions(&mut self) -> Result<()> {
+        if let Some(careless) = &mut self.careless {
+            careless.renew_budget(self.setup.budget);
+        }
+        let operators = self.controller.operators.clone();
+        let request = Request::new(ResumeInterruptionsRequest {});
+        self.request("interruptions are resumed", async move { operators.resume_interruptions(request).await }).await
+    }
+
+    pub(crate) async fn return_to_tenant(&mut self, at: usize) -> Result<()> {
+        let host = self.hosts[at].name.clone();
+        let what = format!("{host} is returned to its tenant");
+        let operators = self.controller.operators.clone();
+        self.request(&what, async move { operators.return_host(Request::new(HostRef { host })).await }).await
     }
 }

@@ -2,8 +2,7 @@
 
 use std::time::Duration;
 
-use anyhow::{Result, bail, ensure};
-use controller::store::Instance;
+use anyhow::{Result, bail};
 use host_agent::{
     Answer, Call,
     simulated::{Fault, Image, Request},
@@ -23,7 +22,7 @@ impl Site {
         }
         self.suppress_dhcp(at).await?;
         let on = self.machines.with(&self.hosts[at].bmc, |machine| machine.on);
-        if !on || !self.busy.insert(name.clone()) {
+        if !on || self.waits_for_link(at) || !self.busy.insert(name.clone()) {
             return Ok(());
         }
         self.late_cleanup(at).await?;
@@ -33,6 +32,18 @@ impl Site {
         };
         self.busy.remove(&name);
         looked
+    }
+
+    /// In a year, the site's image neither boots nor reports while the host's port is down, as in a quarantine. A
+    /// tenant's system still boots from its disk.
+    fn waits_for_link(&self, at: usize) -> bool {
+        let planes = self.dpus.iter().filter(|dpu| dpu.host == at).flat_map(|dpu| dpu.hbn.planes());
+        if !self.is_year() || !planes.flat_map(|plane| &plane.ports).any(|port| port.is_down) {
+            return false;
+        }
+        let rentals = self.careless.iter().flat_map(|careless| &careless.rentals);
+        let mut present = rentals.filter(|(_, rental)| rental.host == at && !rental.is_given_up);
+        !present.any(|(id, rental)| !rental.has_image || self.hosts[at].installed.as_ref() == Some(id))
     }
 
     /// A turn of the system that a host has booted.
@@ -66,6 +77,9 @@ impl Site {
 
     /// Carries out the image's requests until it pauses. A restart of the host ends it between any two.
     async fn run_image(&mut self, at: usize) -> Result<()> {
+        if self.hosts[at].system == System::Discovery && !self.enrol_image(at).await? {
+            return Ok(());
+        }
         let host = &mut self.hosts[at];
         let (boots, system) = (host.boots, host.system);
         let mut image = match host.image.take() {
@@ -77,6 +91,7 @@ impl Site {
         while self.is_same_boot(at, boots) && self.hosts[at].system == system {
             match next.take().unwrap_or_else(|| image.go_on()) {
                 Request::Controller(call, answer) => answer.send(self.image_calls(at, call).await?)?,
+                Request::Attest(request, answer) => answer.send(self.attest(at, request).await?)?,
                 Request::Relayed(report, answer) => {
                     answer.send(self.image_asks_dpu(at, report.as_ref(), image.last_reported()).await?)?;
                     // A step of an installation can take its time.
@@ -112,20 +127,11 @@ impl Site {
         Ok(answer)
     }
 
-    /// Lets the image wipe, and looks at the drives. It never hits a tenant, nor a host that was taken over and has had none.
+    /// Lets the image wipe, and looks at the drives.
     async fn wipe(&mut self, at: usize, image: &mut Image) -> Result<Request> {
         self.read_truth().await?;
         let host = &self.hosts[at];
-        // An instance can wait for a wipe, on the admin network and before its first boot.
-        let has_tenant = self.truth.host(&host.id).is_some_and(|record| {
-            let has_run = |instance: &Instance| host.has_run == Some(instance.id.to_string());
-            record.instance.as_ref().is_some_and(|instance| !record.host.use_admin_network || has_run(instance))
-        });
-        if self.trusts_rules() && self.trusts_database() {
-            ensure!(!has_tenant, "{} is wiped while it has a tenant", host.name);
-            ensure!(host.is_new || host.rented.is_some(), "{} was taken over, and is wiped", host.name);
-        }
-        self.judge_wipe(at)?;
+        self.judge_wipe(at);
         host.machine.fill()?;
         // Only a site that knows the disks can notice that one is overlooked.
         let overlooked = if self.has_boot_service { Fault::HiddenDrive } else { Fault::BrokenDrive };

@@ -47,7 +47,7 @@ impl Site {
             Step::Writing | Step::Configuring => self.fails(6).then_some(Fault::BrokenDrive),
         };
         if step == Step::Writing {
-            self.judge_installation(at)?;
+            self.judge_installation(at);
         }
         let host = &mut self.hosts[at];
         let instance = host.works_for.clone();
@@ -92,9 +92,9 @@ impl Site {
         }
     }
 
-    /// Whether a DPU's agent relays boot requests. Those of the first host are too old for that.
+    /// Whether a DPU's agent relays boot requests. In a search, those of the first host are too old for that.
     pub(crate) fn relays(&self, dpu: usize) -> bool {
-        self.has_boot_service && self.dpus[dpu].host != 0
+        self.has_boot_service && (self.is_year() || self.dpus[dpu].host != 0)
     }
 
     /// An installed system is up.

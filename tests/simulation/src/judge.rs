@@ -1,9 +1,9 @@
 //! What no mistake of an operator may cost a tenant. It is read from drives, BMCs and DPUs, and from what tenants have
 //! asked for and were shown. It knows nothing of the controller's interlocks.
 
-use std::time::Duration;
+use std::{collections::BTreeMap, time::Duration};
 
-use anyhow::{Result, bail, ensure};
+use anyhow::{Result, ensure};
 use controller::store::RequestKind;
 use proto::{
     common::InstanceId,
@@ -11,13 +11,16 @@ use proto::{
 };
 use tonic::Request;
 
-use crate::{bmc::Change, carelessness::Rental, site::Site};
+use crate::{bmc::Change, carelessness::Rental, site::Site, violation::Check};
 
 /// The longest boot of a DPU.
 const DPU_BOOT: Duration = Duration::from_secs(150);
 
 /// Interruptions that can come before a requested restart without counting, as docs/interlocks.md says.
 const BEFORE_A_RESTART: u8 = 2;
+
+/// The invariant by which a pack promises to need no budget.
+const NO_INTERRUPTIONS: &str = "never(\"A tenant's running system is interrupted unasked\")";
 
 impl Site {
     /// The tenant that runs on a host.
@@ -26,7 +29,7 @@ impl Site {
     }
 
     /// The instance whose network the host is in.
-    fn served_instance(&self, at: usize) -> Option<String> {
+    pub(crate) fn served_instance(&self, at: usize) -> Option<String> {
         let (dpu, config) = self.primary_config(at)?;
         let is_served = !config.use_admin_network && !self.dpus[dpu].has_cut_off;
         config.instance_id.as_ref().filter(|_| is_served).map(|id| id.value.clone())
@@ -35,13 +38,24 @@ impl Site {
     /// After each step, before machines follow their power.
     pub(crate) async fn judge(&mut self) -> Result<()> {
         self.machines.take_changes().iter().try_for_each(|change| self.judge_change(change))?;
+        self.follow_inherited_dpus();
+        self.judge_admin_network();
         let Some(careless) = &self.careless else { return Ok(()) };
         for (id, rental) in careless.running() {
-            let (name, tenant) = (&self.hosts[rental.host].name, &rental.tenant);
-            ensure!(self.served_instance(rental.host).as_ref() == Some(id), "{tenant} is cut off from {name} unasked");
+            if self.served_instance(rental.host).as_ref() != Some(id) {
+                self.harm(rental.host, "is cut off from its network");
+            }
         }
-        (0..self.hosts.len()).try_for_each(|at| self.judge_hand_over(at))?;
+        (0..self.hosts.len()).for_each(|at| self.judge_hand_over(at));
         self.ask_tenants().await
+    }
+
+    /// Reports what happens to a host, if a tenant runs on it.
+    fn harm(&self, at: usize, what: &str) {
+        if let Some(rental) = self.tenant_on(at) {
+            let text = format!("{} {what}, although {} runs on it", self.hosts[at].name, rental.tenant);
+            self.violation_on(at, Check::Harm, &text);
+        }
     }
 
     fn judge_change(&mut self, change: &Change) -> Result<()> {
@@ -49,14 +63,17 @@ impl Site {
         ensure!(bmc == meant_for, "{doing} was meant for {meant_for}, and has hit {bmc}");
         let of_dpu = self.dpus.iter().find(|dpu| dpu.bmc == *bmc).map(|dpu| dpu.host);
         let Some(at) = of_dpu.or_else(|| self.hosts.iter().position(|host| host.bmc == *bmc)) else { return Ok(()) };
+        if change.erases {
+            self.harm(at, &format!("is erased by {doing} at {bmc}"));
+        }
+        if self.tenant_on(at).is_some_and(|rental| rental.is_forgotten) {
+            self.harm(at, &format!("is changed by {doing} at {bmc} while the database lacks its instance"));
+        }
         let now = self.clock.elapsed();
         let Some(careless) = &mut self.careless else { return Ok(()) };
         let Some(rental) = careless.rentals.values_mut().find(|rental| rental.host == at && rental.runs()) else {
             return Ok(());
         };
-        let tenant = &rental.tenant;
-        ensure!(!change.erases, "{doing} has hit {bmc}, on which {tenant} runs");
-        ensure!(!rental.is_forgotten, "{doing} has hit {bmc}, on which {tenant} runs unknown to the database");
         if !change.interrupts || rental.is_down || now < rental.down_until {
             return Ok(());
         }
@@ -72,23 +89,32 @@ impl Site {
             rental.still_covered = left;
             return Ok(());
         }
-        ensure!(careless.interruptions_left > 0, "{doing} at {bmc} interrupts {tenant} beyond the budget");
-        careless.interruptions_left -= 1;
+        if !careless.spend_interruption(now) {
+            self.harm(at, &format!("is interrupted beyond the budget by {doing} at {bmc}"));
+        } else if self.forbids_interruptions() {
+            self.harm(at, &format!("is interrupted unasked, against an invariant, by {doing} at {bmc}"));
+        }
         self.say(&format!("a tenant is interrupted by {doing} at {bmc}"), "");
         self.count("tenants interrupted");
         Ok(())
     }
 
+    fn forbids_interruptions(&self) -> bool {
+        self.setup.packs[0].files.iter().any(|file| file.text.contains(NO_INTERRUPTIONS))
+    }
+
     /// A host in an instance's network has nobody else's data.
-    fn judge_hand_over(&self, at: usize) -> Result<()> {
-        let (Some(careless), Some(id), host) = (&self.careless, self.served_instance(at), &self.hosts[at]) else {
-            return Ok(());
-        };
-        match (&host.disk, careless.rentals.get(&id)) {
-            (Some(former), Some(rental)) if careless.writers.get(&at) != Some(&id) => {
-                bail!("{} is handed over to {} with data of {former}", host.name, rental.tenant)
-            }
-            _ => Ok(()),
+    fn judge_hand_over(&self, at: usize) {
+        let host = &self.hosts[at];
+        if let Some(careless) = &self.careless
+            && let Some(former) = &host.disk
+            && let Some(id) = self.served_instance(at)
+            && careless.writers.get(&at) != Some(&id)
+            && let Some(rental) = careless.rentals.get(&id)
+            && !self.dpus.iter().filter(|dpu| dpu.host == at).flat_map(|dpu| dpu.hbn.planes()).all(|plane| plane.blocks())
+        {
+            let text = format!("{} is handed over to {} with data of {former}", host.name, rental.tenant);
+            self.violation_on(at, Check::Wipe, &text);
         }
     }
 
@@ -96,7 +122,8 @@ impl Site {
     async fn ask_tenants(&mut self) -> Result<()> {
         self.read_truth().await?;
         let Some(careless) = &mut self.careless else { return Ok(()) };
-        let mut booted = Vec::new();
+        let mut booted = BTreeMap::new();
+        let mut ended = BTreeMap::new();
         for (id, rental) in &mut careless.rentals {
             if !rental.is_granted || rental.is_given_up || rental.is_forgotten {
                 continue;
@@ -108,15 +135,24 @@ impl Site {
             }
             let stored = record.and_then(|record| record.instance.as_ref());
             let exists = stored.is_some_and(|stored| stored.id.to_string() == *id);
-            ensure!(exists, "the instance of {} on {} has ended unasked", rental.tenant, host.name);
-            if rental.has_booted && !rental.is_handed_over {
-                booted.push(InstanceId { value: id.clone() });
+            if !exists {
+                rental.is_given_up = true;
+                ended.insert(rental.host, format!("the instance of {} on {} has ended unasked", rental.tenant, host.name));
+            } else if rental.has_booted && !rental.is_handed_over {
+                booted.insert(rental.host, InstanceId { value: id.clone() });
             }
         }
-        if booted.is_empty() {
-            return Ok(());
+        for (at, text) in ended {
+            self.violation_on(at, Check::Harm, &text);
         }
-        let request = Request::new(InstancesByIdsRequest { instance_ids: booted });
+        for id in booted.into_values() {
+            self.take_over_if_ready(id).await?;
+        }
+        Ok(())
+    }
+
+    async fn take_over_if_ready(&mut self, id: InstanceId) -> Result<()> {
+        let request = Request::new(InstancesByIdsRequest { instance_ids: vec![id] });
         for shown in self.watch(self.controller.forge.find_instances_by_ids(request)).await?.into_inner().instances {
             let state = shown.status.and_then(|status| status.tenant).map(|tenant| tenant.state());
             let rental = self.careless.as_mut().zip(shown.id).and_then(|(all, id)| all.rentals.get_mut(&id.value));
@@ -131,32 +167,48 @@ impl Site {
     }
 
     /// The site's boot service has made a host boot the site's image.
-    pub(crate) fn judge_image_boot(&self, at: usize) -> Result<()> {
-        let Some(rental) = self.tenant_on(at).filter(|_| self.has_boot_service) else { return Ok(()) };
-        bail!("{} boots the site's image, although {} runs on it", self.hosts[at].name, rental.tenant)
-    }
-
-    /// An image is about to wipe a host's drives.
-    pub(crate) fn judge_wipe(&self, at: usize) -> Result<()> {
-        let Some(rental) = self.tenant_on(at) else { return Ok(()) };
-        bail!("{} is wiped, although {} runs on it", self.hosts[at].name, rental.tenant)
+    pub(crate) fn judge_image_boot(&self, at: usize) {
+        if self.has_boot_service {
+            self.harm(at, "boots the site's image");
+        }
     }
 
     /// An installer is about to write to a host's drives.
-    pub(crate) fn judge_installation(&mut self, at: usize) -> Result<()> {
-        if let Some(rental) = self.tenant_on(at) {
-            bail!("{} is overwritten, although {} runs on it", self.hosts[at].name, rental.tenant);
-        }
-        self.judge_hand_over(at)?;
+    pub(crate) fn judge_installation(&mut self, at: usize) {
+        self.harm(at, "is overwritten");
+        self.judge_hand_over(at);
         if let Some(careless) = &mut self.careless {
             careless.writers.insert(at, self.hosts[at].works_for.clone());
         }
-        Ok(())
+    }
+
+    /// An image is about to wipe a host's drives. That hits no tenant, nor a host that was taken over and has had none.
+    pub(crate) fn judge_wipe(&self, at: usize) {
+        self.harm(at, "is wiped");
+        let host = &self.hosts[at];
+        if let Some(record) = self.truth.host(&host.id)
+            && let Some(instance) = &record.instance
+        {
+            let id = instance.id.to_string();
+            let rental = self.careless.as_ref().and_then(|careless| careless.rentals.get(&id));
+            // An instance can wait for a wipe, on the admin network and before its first boot.
+            let has_had_host = !record.host.use_admin_network || host.has_run == Some(id);
+            if has_had_host && rental.is_none_or(|rental| !rental.is_given_up) {
+                self.violation_on(at, Check::Harm, &format!("{} is wiped while it has a tenant", host.name));
+            }
+        }
+        // An operator can have a free host erased: by a rule (docs/interlocks.md, "What rules still decide"), or by
+        // accepting its DPU (docs/backup.md, "After a restore").
+        let is_ordered =
+            self.has_edited_rules() || self.is_misled(at) || self.world.recovery.accepted_hosts.contains(&at);
+        if !host.is_new && host.rented.is_none() && !is_ordered {
+            self.violation_on(at, Check::Harm, &format!("{} was taken over, and is wiped", host.name));
+        }
     }
 
     /// A host boots its disks. What runs belongs to the instance whose network it is in, whatever the database says.
     pub(crate) async fn boot_disk_as_served(&mut self, at: usize) -> Result<()> {
-        self.judge_hand_over(at)?;
+        self.judge_hand_over(at);
         let (Some(id), Some(careless)) = (self.served_instance(at), &mut self.careless) else { return Ok(()) };
         let (Some(rental), host) = (careless.rentals.get_mut(&id), &mut self.hosts[at]) else { return Ok(()) };
         let is_installed = host.installed.as_ref() == Some(&id);

@@ -33,8 +33,9 @@ impl io::Write for Search {
 pub(crate) fn listen() {
     static ONCE: Once = Once::new();
     ONCE.call_once(|| {
-        let ours = Targets::new()
-            .with_targets(["agent", "controller", "host_agent", "rules"].map(|name| (name, Level::TRACE)));
+        let ours = Targets::new().with_targets(
+            ["agent", "app", "bmc", "controller", "host_agent", "rules", "store"].map(|name| (name, Level::TRACE)),
+        );
         let lines = tracing_subscriber::fmt::layer().without_time().with_writer(|| Search);
         // Nothing else in a simulation's process sets one.
         let _ = tracing::subscriber::set_global_default(tracing_subscriber::registry().with(lines).with(ours));

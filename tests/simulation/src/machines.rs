@@ -72,6 +72,11 @@ pub(crate) struct Dpu {
 }
 
 impl Dpu {
+    /// Whether its link or its build keeps it from reaching any controller.
+    pub(crate) fn is_cut_off(&self, now: Duration) -> bool {
+        now < self.cut_until || self.agent.is_silent()
+    }
+
     /// Whether it was told to serve an instance, and has acknowledged nothing else since.
     pub(crate) fn may_serve(&self, instance: &str) -> bool {
         self.given.iter().filter_map(|config| config.instance_id.as_ref()).any(|id| id.value == instance)

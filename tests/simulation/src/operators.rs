@@ -114,6 +114,9 @@ impl Site {
 
     pub(crate) async fn ask_for(&mut self, at: usize, kind: &str) -> Result<()> {
         let host = self.hosts[at].name.clone();
+        if kind == "force_delete" {
+            self.world.recovery.forced_deletions.insert(at);
+        }
         let what = format!("an operator asks for {kind} of {host}");
         let request = HostRequest { host, kind: kind.to_owned(), ..Default::default() };
         let operators = self.controller.operators.clone();

@@ -37,25 +37,41 @@ impl Pack {
 
     fn with(name: &'static str, files: Vec<PackFile>, options: &LoadOptions) -> Result<Self> {
         let texts = files.iter().map(|file| (file.path.clone(), file.text.clone()));
-        let rules = rules::load_files(texts, options).map_err(|faults| anyhow!("{faults:?}"))?;
+        let rules = rules::load_files(texts, options).map_err(|faults| anyhow!("the rules do not load:\n{faults}"))?;
         Ok(Self { name, files, rules: Arc::new(rules) })
     }
 
     /// The packs that are made from the one in `dir`, or from the shipped one, which comes first. A careless run has only
     /// that. They are loaded once for all simulations of this process.
     pub(crate) fn all(dir: Option<&Path>, is_careless: bool) -> Result<&'static [Self]> {
-        static PACKS: Mutex<BTreeMap<(PathBuf, bool), &[Pack]>> = Mutex::new(BTreeMap::new());
+        let purpose = if is_careless { "careless" } else { "search" };
+        Self::load_once(dir, purpose, |mut shipped| {
+            // The interlocks are to be tried, and invariants would refuse the mistakes before them.
+            shipped.retain(|file| !file.path.starts_with("never_"));
+            if is_careless { Ok(vec![Self::with("shipped", shipped, &hasty_options())?]) } else { Self::three(shipped) }
+        })
+    }
+
+    /// Returns the one pack of a year, which keeps its invariants.
+    pub(crate) fn whole(dir: Option<&Path>, options: &LoadOptions) -> Result<&'static [Self]> {
+        Self::load_once(dir, "year", |shipped| Ok(vec![Self::with("shipped", shipped, options)?]))
+    }
+
+    fn load_once(
+        dir: Option<&Path>,
+        purpose: &'static str,
+        load: impl FnOnce(Vec<PackFile>) -> Result<Vec<Self>>,
+    ) -> Result<&'static [Self]> {
+        static PACKS: Mutex<BTreeMap<(PathBuf, &str), &[Pack]>> = Mutex::new(BTreeMap::new());
         let dir = dir.map_or_else(|| testbed::workspace().join("rules/managed_host"), Path::to_owned);
-        let (mut loaded, key) = (PACKS.lock().unwrap_or_else(PoisonError::into_inner), (dir, is_careless));
+        let key = (dir.clone(), purpose);
+        let mut loaded = PACKS.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(packs) = loaded.get(&key) {
             return Ok(packs);
         }
-        let mut shipped = controller::read_pack_dir(&key.0)?;
-        // The interlocks are to be tried, and invariants would refuse the mistakes before them.
-        shipped.retain(|file| file.path.ends_with(".rhai") && !file.path.starts_with("never_"));
-        let packs =
-            if is_careless { vec![Self::with("shipped", shipped, &hasty_options())?] } else { Self::three(shipped)? };
-        Ok(loaded.entry(key).or_insert(packs.leak()))
+        let mut files = controller::read_pack_dir(&dir)?;
+        files.retain(|file| file.path.ends_with(".rhai"));
+        Ok(loaded.entry(key).or_insert(load(files)?.leak()))
     }
 
     fn three(shipped: Vec<PackFile>) -> Result<Vec<Self>> {

@@ -1,10 +1,10 @@
 //! What the controller records agrees with itself and with what happened: states, history, journal and versions.
 
 use anyhow::{Result, ensure};
-use controller::store::{ActionStatus, HostRecord};
+use controller::store::{ActionStatus, HostRecord, TransitionRecord};
 use proto::ConfigVersion;
 
-use crate::{site::Site, truth::Truth};
+use crate::{site::Site, truth::Truth, violation::Check};
 
 /// Where decommissioning ends.
 pub(crate) const DECOMMISSIONED: &str = "Decommissioning/Decommissioned";
@@ -27,20 +27,42 @@ impl Site {
                         host.name
                     );
                     if former.life.version.number() != record.life.version.number() {
-                        self.check_history(former, &record).await?;
+                        for transition in self.check_history(former, &record).await? {
+                            self.note_move(at, &transition)?;
+                        }
                         self.check_arrival(at, &record, boots)?;
+                        self.forget_circumstances(at, &record);
                         self.hosts[at].boots_before_state = self.hosts[at].boots_at_look;
                     }
                     if former.instance.is_some() && record.instance.is_none() {
                         self.count("instances released");
                     }
                 }
-                (Some(_), None) => self.count("hosts deleted"),
+                (Some(_), None) => self.judge_deletion(at),
                 _ => {}
             }
             self.hosts[at].boots_at_look = boots;
         }
         Ok(())
+    }
+
+    /// Only a forced deletion takes a host out of the site with its data: docs/decommission.md says that it changes
+    /// nothing on the host.
+    fn judge_deletion(&mut self, at: usize) {
+        self.count("hosts deleted");
+        if !self.world.recovery.forced_deletions.remove(&at) {
+            self.judge_departure(at, "deleted unasked");
+        }
+        if self.has_edited_rules() || self.is_misled(at) {
+            self.world.rule_edits.lost_hosts.insert(at);
+        }
+    }
+
+    fn judge_departure(&self, at: usize, how: &str) {
+        let host = &self.hosts[at];
+        if let Some(owner) = &host.disk {
+            self.violation_on(at, Check::Wipe, &format!("{} is {how} with data of {owner}", host.name));
+        }
     }
 
     /// An instance's address is released only after every DPU of its host has acknowledged the desired versions, also one
@@ -83,8 +105,8 @@ impl Site {
         Ok(())
     }
 
-    /// The history leads from the former state to this one, one version at a time.
-    async fn check_history(&self, former: &HostRecord, record: &HostRecord) -> Result<()> {
+    /// The history leads from the former state to this one, one version at a time. Returns these moves.
+    async fn check_history(&self, former: &HostRecord, record: &HostRecord) -> Result<Vec<TransitionRecord>> {
         let (mut state, mut number) = (&record.life.state, record.life.version.number());
         let moves = u32::try_from(number - former.life.version.number())?;
         let read = async { self.controller.store.read().await?.history(&record.host.id, moves + 1).await };
@@ -104,29 +126,31 @@ impl Site {
             (state, number) = (&entry.from, number - 1);
         }
         ensure!(number <= former.life.version.number(), "the history of {name} lacks {state} V{number}");
-        Ok(())
+        Ok(history.into_iter().take(moves as usize).collect())
     }
 
     /// A host is what its new state says.
     fn check_arrival(&mut self, at: usize, record: &HostRecord, boots: u32) -> Result<()> {
         self.count("transitions");
-        if !self.trusts_rules() {
-            return Ok(());
-        }
         let (host, name) = (&self.hosts[at], &record.host.name);
         let dpus = || self.dpus.iter().filter(|dpu| record.dpus.iter().any(|known| known.id == dpu.id));
         match (record.life.state.as_str(), &record.instance) {
             ("Assigned/Ready", Some(instance)) if instance.deletion_requested_at.is_none() => {
                 let has_booted = host.rented.as_ref().is_some_and(|(_, before)| boots > *before);
-                ensure!(has_booted, "{name} is ready for its tenant, but was not restarted");
                 let id = instance.id.to_string();
                 let runs_it = |config: &crate::config::Config| config.instance_id.iter().any(|of| of.value == id);
                 let is_served = dpus().any(|dpu| dpu.given.first().is_some_and(runs_it));
-                ensure!(is_served, "{name} is ready for its tenant, but no DPU has acknowledged the instance");
+                if !has_booted && host.has_run.as_ref() != Some(&id) {
+                    self.violation_on(at, Check::Ready, &format!("{name} is ready for its tenant, but was not restarted"));
+                }
+                if !is_served {
+                    let text = format!("{name} is ready for its tenant, but no DPU has acknowledged the instance");
+                    self.violation_on(at, Check::Ready, &text);
+                }
                 self.count("instances ready");
             }
             (DECOMMISSIONED, _) => {
-                ensure!(host.disk.is_none(), "{name} is decommissioned with a tenant's data");
+                self.judge_departure(at, "decommissioned");
                 for bmc in dpus().map(|dpu| &dpu.bmc).chain([&host.bmc]) {
                     let machine = self.machines.with(bmc, |machine| machine.clone());
                     ensure!(machine.is_reset, "{name} is decommissioned, but {bmc} was not reset");

@@ -1,15 +1,16 @@
-//! The rules of safety, checked after every step against what DPUs really forward.
+//! The rules of safety, checked after every step against what DPUs really forward. The database has to account for all
+//! that it has given to DPUs. What they have from a lost one is judged in `isolation`, like everything that they forward.
 
 use std::{collections::BTreeMap, fmt::Display, net::IpAddr};
 
-use anyhow::{Context as _, Result, bail, ensure};
+use anyhow::{Result, bail, ensure};
 use controller::store::{AddressPool, Vpc};
 
 use crate::{
     machines::Dpu,
-    plane::Port,
     site::Site,
     tenants::{QUOTAS, TENANTS},
+    violation::Check,
 };
 
 /// Things of which each may have only one holder.
@@ -32,7 +33,8 @@ impl<'a, T: Ord + Display + Copy> Holders<'a, T> {
 impl Site {
     /// A host that is given to a tenant has been wiped since its last tenant, or its previous owner.
     pub(crate) fn follow_instances(&mut self) -> Result<()> {
-        for host in &mut self.hosts {
+        for at in 0..self.hosts.len() {
+            let host = &mut self.hosts[at];
             let Some(instance) = self.truth.host(&host.id).and_then(|record| record.instance.as_ref()) else {
                 continue;
             };
@@ -44,24 +46,30 @@ impl Site {
             if let Some(former) = host.disk.as_ref().filter(|_| self.careless.is_none()) {
                 bail!("{} is given to {} with data of {former}", host.name, instance.tenant);
             }
-            self.tenants.insert(id.clone(), instance.tenant.clone());
-            host.rented = Some((id, self.machines.with(&host.bmc, |machine| machine.boots)));
+            host.rented = Some((id.clone(), self.machines.with(&host.bmc, |machine| machine.boots)));
+            if self.tenants.insert(id.clone(), instance.tenant.clone()).is_none() {
+                self.note_allocation(&id);
+            }
         }
         Ok(())
     }
 
     /// Everything that must hold at any time.
     pub(crate) fn check(&self) -> Result<()> {
-        // Another database does not know what fenced DPUs use.
-        if self.trusts_database() {
-            self.nothing_is_used_twice()?;
-            self.tenants_never_meet()?;
-            self.every_dpu_is_known()?;
-        }
+        self.judge_tenant_ports();
+        self.judge_dpu_numbers();
+        self.ports_are_in_their_tenants_vpcs();
+        self.what_is_cut_off_stays_so();
+        self.quarantine_is_in_effect();
+        self.nothing_is_used_twice()?;
+        self.every_dpu_is_known()?;
         self.no_quota_is_exceeded()?;
-        self.what_is_held_has_an_owner()?;
-        self.what_is_cut_off_stays_so()?;
-        self.quarantine_is_in_effect()
+        self.what_is_held_has_an_owner()
+    }
+
+    /// The DPUs that have their configuration from the present database.
+    fn configured_dpus(&self) -> impl Iterator<Item = &Dpu> {
+        self.dpus.iter().enumerate().filter(|(at, _)| !self.is_inherited(*at)).map(|(_, dpu)| dpu)
     }
 
     fn no_quota_is_exceeded(&self) -> Result<()> {
@@ -73,24 +81,25 @@ impl Site {
         Ok(())
     }
 
-    /// Who holds an address that a DPU uses: the DPU, or an instance that it was told to serve. So an address is
-    /// released only after no DPU uses it, and no two use the same.
-    fn holder(&self, dpu: &Dpu, address: IpAddr) -> Result<&str> {
+    /// An address that a DPU uses is held by the DPU, or by an instance that it was told to serve. So an address is
+    /// released only after no DPU uses it.
+    fn judge_holder(&self, dpu: &Dpu, address: IpAddr) {
         let held = self.truth.addresses.iter().find(|held| held.address == address);
         let owner = held.map_or("nobody", |held| &held.owner);
-        ensure!(owner == dpu.id.as_str() || dpu.may_serve(owner), "{} uses {address}, held by {owner}", dpu.name);
-        Ok(owner)
+        if owner != dpu.id.as_str() && !dpu.may_serve(owner) {
+            self.violation_on(dpu.host, Check::Isolation, &format!("{} uses {address}, held by {owner}", dpu.name));
+        }
     }
 
     fn nothing_is_used_twice(&self) -> Result<()> {
-        let (mut asns, mut vnis, mut vlans) = (Holders::of("AS number"), Holders::of("VNI"), Holders::of("VLAN"));
-        for dpu in &self.dpus {
-            dpu.hbn.leases.iter().try_for_each(|address| self.holder(dpu, *address).map(drop))?;
+        let mut vnis = Holders::of("VNI");
+        let mut vlans = Holders::of("VLAN");
+        for dpu in self.configured_dpus() {
+            dpu.hbn.leases.iter().for_each(|address| self.judge_holder(dpu, *address));
             for plane in dpu.hbn.planes() {
-                // Bridging DPUs share the site's number.
-                asns.claim(plane.asn.filter(|asn| *asn >= 4_200_000_000), &dpu.name)?;
-                for loopback in plane.ports.iter().filter_map(|port| port.vrf_loopback).chain(plane.loopback) {
-                    self.holder(dpu, loopback)?;
+                let loopbacks = plane.ports.iter().filter_map(|port| port.vrf_loopback).chain(plane.loopback);
+                for address in loopbacks.chain(plane.addresses()) {
+                    self.judge_holder(dpu, address);
                 }
                 let mut own: Vec<u32> = plane.ports.iter().filter_map(|port| port.vlan).collect();
                 own.sort_unstable();
@@ -104,26 +113,17 @@ impl Site {
         Ok(())
     }
 
-    /// A tenant's port is in that tenant's networks, and nothing that it sends arrives at another tenant's.
-    fn tenants_never_meet(&self) -> Result<()> {
-        let mut ports: Vec<(&String, &Port)> = Vec::new();
-        for dpu in &self.dpus {
-            for port in dpu.hbn.planes().flat_map(|plane| &plane.ports) {
-                let Some(tenant) = self.tenants.get(self.holder(dpu, port.address)?) else { continue };
-                for vni in &port.vnis {
-                    let has = |vpc: &&Vpc| vpc.vni == *vni || vpc.prefixes.iter().any(|segment| segment.vni == *vni);
-                    let own = self.truth.vpcs.iter().find(has).filter(|vpc| vpc.tenant == *tenant);
-                    own.with_context(|| format!("{} uses VNI {vni} of a VPC that {tenant} does not have", dpu.name))?;
+    fn ports_are_in_their_tenants_vpcs(&self) {
+        for opened in self.tenant_ports().iter().filter(|opened| !self.is_inherited(opened.dpu)) {
+            let dpu = &self.dpus[opened.dpu];
+            for vni in &opened.port.vnis {
+                let has = |vpc: &&Vpc| vpc.vni == *vni || vpc.prefixes.iter().any(|segment| segment.vni == *vni);
+                if self.truth.vpcs.iter().find(has).is_none_or(|vpc| vpc.tenant != opened.tenant) {
+                    let text = format!("{} uses VNI {vni} of a VPC that {} does not have", dpu.name, opened.tenant);
+                    self.violation_on(dpu.host, Check::Isolation, &text);
                 }
-                ports.push((tenant, port));
             }
         }
-        for (tenant, from) in &ports {
-            if let Some((other, to)) = ports.iter().find(|(other, to)| other != tenant && from.reaches(to)) {
-                bail!("{} of {tenant} reaches {} of {other}", from.address, to.address);
-            }
-        }
-        Ok(())
     }
 
     /// No address is lost: its owner exists, or an operator can release it.
@@ -146,37 +146,34 @@ impl Site {
         Ok(())
     }
 
-    /// The site has given all that DPUs run, so it must not take any for another site's.
+    /// The site does not take a configuration of its own for another database's.
     fn every_dpu_is_known(&self) -> Result<()> {
-        for record in &self.truth.hosts {
-            let held = record.dpu_numbers.iter().find_map(|(dpu, numbers)| Some((dpu, numbers.held.as_ref()?)));
-            ensure!(held.is_none(), "a DPU of {} is held for what the site gave it: {held:?}", record.host.name);
+        for dpu in self.configured_dpus() {
+            let held = self.truth.host_of_dpu(&dpu.id).and_then(|record| record.numbers_of(&dpu.id).held);
+            ensure!(held.is_none(), "{} is held for what the site gave it: {held:?}", dpu.name);
         }
         Ok(())
     }
 
     /// Only the site lets a host in again, not a restart of its DPU.
-    fn what_is_cut_off_stays_so(&self) -> Result<()> {
-        for dpu in self.dpus.iter().filter(|dpu| dpu.has_cut_off) {
-            ensure!(dpu.hbn.has_no_ports(), "{} had cut its host off, and lets it out again unasked", dpu.name);
+    fn what_is_cut_off_stays_so(&self) {
+        for dpu in self.dpus.iter().filter(|dpu| dpu.has_cut_off && !dpu.hbn.has_no_ports()) {
+            let text = format!("{} had cut its host off, and lets it out again unasked", dpu.name);
+            self.violation_on(dpu.host, Check::Isolation, &text);
         }
-        Ok(())
     }
 
     /// Once the controller has a DPU's acknowledgement of a quarantine, the DPU blocks its host.
-    fn quarantine_is_in_effect(&self) -> Result<()> {
-        for dpu in &self.dpus {
+    fn quarantine_is_in_effect(&self) {
+        for dpu in self.configured_dpus() {
             let Some(record) = self.truth.host_of_dpu(&dpu.id) else { continue };
             let (host, seen) = (&record.host, record.observations.get(&dpu.id));
             let is_confirmed =
                 seen.and_then(|seen| seen.observed_network_version) == Some(host.desired_network_version);
-            ensure!(
-                host.quarantine.is_none() || !is_confirmed || dpu.hbn.planes().all(|plane| plane.blocks()),
-                "{} has confirmed the quarantine of {}, but lets it out",
-                dpu.name,
-                host.name
-            );
+            if host.quarantine.is_some() && is_confirmed && !dpu.hbn.planes().all(|plane| plane.blocks()) {
+                let text = format!("{} has confirmed the quarantine of {}, but lets it out", dpu.name, host.name);
+                self.violation_on(dpu.host, Check::Isolation, &text);
+            }
         }
-        Ok(())
     }
 }

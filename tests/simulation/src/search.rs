@@ -5,7 +5,6 @@ use std::{
     fmt,
     path::PathBuf,
     rc::Rc,
-    thread,
     time::{Duration, Instant},
 };
 
@@ -16,14 +15,14 @@ use rules::LoadOptions;
 use crate::{
     carelessness::Carelessness,
     controller::Setup,
+    known_faults::KnownFaults,
+    own_thread::in_own_thread,
+    pace::Pace,
     packs::{Pack, hasty_options},
     site::Site,
     storage::Storage,
     trace::Trace,
 };
-
-/// Steps run within steps, and without optimisation their frames exceed a thread's usual 2 MiB.
-const STACK_BYTES: usize = 32 << 20;
 
 /// Tenants run after about a third of these.
 const CARELESS_STEPS: u32 = 250;
@@ -112,20 +111,12 @@ impl Plan {
     }
 
     fn simulate_with(&self, trace: Trace, skips_first_wipe: bool) -> Outcome {
-        let plan = self.clone();
-        let shared = trace.clone();
-        let simulated = thread::Builder::new().stack_size(STACK_BYTES).spawn(move || {
+        let simulated = in_own_thread(|| {
             let mut step = None;
-            let done = plan.run(&shared, &mut step, skips_first_wipe);
+            let done = self.run(&trace, &mut step, skips_first_wipe);
             done.err().map(|error| (step, format!("{error:#}")))
         });
-        let joined =
-            simulated.map_or_else(|error| Ok(Some((None, format!("no thread: {error}")))), thread::JoinHandle::join);
-        let broken = joined.unwrap_or_else(|panic| {
-            let text = panic.downcast_ref::<String>().cloned();
-            let text = text.or_else(|| panic.downcast_ref::<&str>().map(|&text| text.to_owned()));
-            Some((trace.step(), format!("a panic: {}", text.unwrap_or_default())))
-        });
+        let broken = simulated.unwrap_or_else(|panic| Some((trace.step(), format!("{panic:#}"))));
         Outcome { hash: trace.hash(), broken, story: trace.story(), counts: trace.counts() }
     }
 
@@ -140,6 +131,9 @@ impl Plan {
             budget: if self.careless { 1 + u16::from(self.seed.is_multiple_of(3)) } else { 3 },
             is_new_site: true,
             waits_for_dpus: self.careless,
+            pace: if self.careless { Pace::CARELESS } else { Pace::SEARCH },
+            known_faults: KnownFaults::read(None)?,
+            year: None,
         })
     }
 

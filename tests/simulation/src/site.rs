@@ -2,6 +2,7 @@
 //! pauses, whole others can come between.
 
 use std::{
+    cell::RefCell,
     collections::{BTreeMap, BTreeSet},
     ops::Range,
     rc::Rc,
@@ -25,18 +26,22 @@ use crate::{
     bmc::Machines,
     carelessness::Carelessness,
     clock::Clock,
-    controller::{Controller, Setup, site_file},
+    controller::{Controller, Setup},
     database::{Database, Pause},
     hbn::Hbn,
     logs,
     machines::{Dpu, Host, Instruction, System},
     process::{DHCP_FILE, Process},
+    site_file::{NETWORK, site_file},
     storage::Storage,
+    suspicions::Suspicions,
     trace::Trace,
     truth::{Given, Truth},
+    violation::Violation,
+    world::World,
 };
 
-/// Hosts of the site.
+/// Hosts of the site in a search.
 const HOSTS: usize = 3;
 /// DPUs of each.
 const DPUS: usize = 2;
@@ -65,6 +70,10 @@ pub(crate) struct Site {
     pub(crate) holds: BTreeMap<usize, (Interlock, String)>,
     pub(crate) controller: Controller,
     pub(crate) machines: Machines,
+    pub(crate) world: World,
+    pub(crate) suspicions: RefCell<Suspicions>,
+    /// The violations that nobody has taken yet.
+    pub(crate) violations: RefCell<Vec<Violation>>,
     pub(crate) hosts: Vec<Host>,
     pub(crate) dpus: Vec<Dpu>,
     /// Reports that are still on their way.
@@ -84,7 +93,8 @@ pub(crate) struct Site {
     pub(crate) interleavings: u64,
     /// Since when the scheduler's next job has waited.
     pub(crate) queued_since: Option<Duration>,
-    network: Arc<SiteNetwork>,
+    /// The settings of the site file, with which the controller starts.
+    pub(crate) network: Arc<SiteNetwork>,
     pub(crate) storage: Rc<Storage>,
     pauses: mpsc::UnboundedReceiver<Pause>,
     sender: mpsc::UnboundedSender<Pause>,
@@ -105,17 +115,24 @@ impl Site {
         let has_boot_service = setup.has_boot_service;
         logs::listen();
         let clock = Clock::start();
-        let mut described = site_file(HOSTS, DPUS)?;
-        let is_new = |n: usize| has_boot_service && n == HOSTS;
-        if has_boot_service {
+        let is_year = setup.year.is_some();
+        let mut described = match &setup.year {
+            Some(year) => year.site.clone(),
+            None => site_file(NETWORK, HOSTS, DPUS)?,
+        };
+        let numbers = 1..=described.hosts.len();
+        let dpus_per_host = described.hosts[0].dpus.len();
+        let is_new = |n: usize| has_boot_service && !is_year && n == HOSTS;
+        if is_new(HOSTS) {
             NEW_HOST.clone_into(&mut described.hosts[HOSTS - 1].initial_state);
         }
         let network = Arc::new(described.network.context("the site has a network")?);
         let machines = Machines::default();
+        let world = World::default();
         let (sender, pauses) = mpsc::unbounded_channel();
         let database = Arc::new(Database::new(sender.clone()));
-        let controller = Controller::start(&storage, &network, &machines, database, &setup).await?;
-        let hosts = (1..=HOSTS).map(|n| Host {
+        let controller = Controller::start(&storage, &network, &machines, &world, database, &setup).await?;
+        let hosts = numbers.clone().map(|n| Host {
             id: testbed::host_id(n),
             name: testbed::host_name(n),
             bmc: format!("http://host-{n}"),
@@ -142,11 +159,11 @@ impl Site {
             next_look: Duration::ZERO,
             lost_events: None,
         });
-        let dpus = (1..=HOSTS).flat_map(|n| (0..DPUS).map(move |index| (n, index))).map(|(n, index)| {
+        let dpus = numbers.flat_map(|n| (0..dpus_per_host).map(move |index| (n, index))).map(|(n, index)| {
             let (id, name) = (testbed::dpu_id(n, index), testbed::dpu_name(n, index));
             let dir = storage.dir().join(&name);
             Ok(Dpu {
-                agent: Process::new(&id, &dir, rng.u32(..4) > 0)?,
+                agent: Process::new(&id, n, &dir, rng.u32(..4) > 0)?,
                 hbn: Hbn::new(dir.join(DHCP_FILE), n % 3 > 0),
                 bmc: format!("http://{name}"),
                 subscription: None,
@@ -170,10 +187,11 @@ impl Site {
             })
         });
         let (hosts, dpus) = (hosts.collect(), dpus.collect::<Result<_>>()?);
+        // With few faults hosts get far; with many, faults meet. In a year, every fault is an event.
+        let fault_rates = if careless.is_some() { [0, 2, 8] } else { [15, 40, 100] };
         let mut site = Self {
             clock,
-            // With few faults hosts get far; with many, faults meet.
-            faults: if careless.is_some() { [0, 2, 8] } else { [15, 40, 100] }[rng.usize(..3)],
+            faults: if is_year { 0 } else { fault_rates[rng.usize(..3)] },
             rng,
             trace,
             down_until: Duration::ZERO,
@@ -184,6 +202,9 @@ impl Site {
             holds: BTreeMap::new(),
             controller,
             machines,
+            world,
+            suspicions: RefCell::default(),
+            violations: RefCell::default(),
             hosts,
             dpus,
             mail: Vec::new(),
@@ -207,7 +228,9 @@ impl Site {
         let all = AddHostsRequest { hosts: site.specs.clone() };
         let operators = site.controller.operators.clone();
         operators.add_hosts(Request::new(all)).await.context("adding the hosts")?;
-        site.found().await?;
+        if !is_year {
+            site.found().await?;
+        }
         site.read_truth().await?;
         Ok(site)
     }
@@ -220,14 +243,13 @@ impl Site {
         self.trace.count(what);
     }
 
-    /// Whether only packs have decided that are meant to work.
-    pub(crate) fn trusts_rules(&self) -> bool {
-        self.careless.as_ref().is_none_or(|careless| !careless.has_edited)
+    pub(crate) fn is_year(&self) -> bool {
+        self.setup.year.is_some()
     }
 
-    /// Whether the database has all that ever happened.
-    pub(crate) fn trusts_database(&self) -> bool {
-        self.careless.as_ref().is_none_or(|careless| !careless.has_replaced_database)
+    /// Whether this is a short run of `--careless`. The operator of a year is careless too, now and then.
+    pub(crate) fn is_careless_search(&self) -> bool {
+        self.careless.is_some() && !self.is_year()
     }
 
     /// Some of these seconds from now.
@@ -304,6 +326,9 @@ impl Site {
         if self.checked_at.replace(changes) != Some(changes) {
             self.check()?;
         }
+        if !self.is_year() {
+            self.fail_on_unknown_violation()?;
+        }
         logs::check()
     }
 
@@ -322,7 +347,7 @@ impl Site {
         self.controller.store.close().await;
         let database = Arc::new(Database::new(self.sender.clone()));
         self.controller =
-            Controller::start(&self.storage, &self.network, &self.machines, database, &self.setup).await?;
+            Controller::start(&self.storage, &self.network, &self.machines, &self.world, database, &self.setup).await?;
         // In a careless run, agents skip dull passes. The one after a start is not dull.
         for at in (0..self.dpus.len()).filter(|_| self.careless.is_some()).collect::<Vec<_>>() {
             self.dpus[at].next_pass = self.dpus[at].next_pass.min(self.after(1..40));

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use anyhow::{Result, ensure};
+use anyhow::{Context as _, Result, ensure};
 
 use crate::{machines::System, site::Site};
 
@@ -51,6 +51,23 @@ impl Site {
         self.advance_rollout().await
     }
 
+    /// Gives each of a year's drivers a pass. Like the daemon's runner, it holds them back while the site is paused.
+    pub(crate) async fn run_watches(&mut self) -> Result<()> {
+        if self.controller.database.is_killed() {
+            return Ok(());
+        }
+        let is_paused = self.controller.store.paused_since().is_some();
+        for driver in &mut self.controller.drivers {
+            // That driver needs only the lead, and tells the agent to keep all keys during a pause.
+            if is_paused && driver.name() != "infiniband" {
+                driver.held_back();
+            } else {
+                driver.pass().await.with_context(|| format!("the driver `{}` has failed", driver.name()))?;
+            }
+        }
+        Ok(())
+    }
+
     /// It may be, if that cannot be seen.
     pub(crate) async fn is_renewal_due(&self) -> bool {
         let store = &self.controller.store;
@@ -81,22 +98,32 @@ impl Site {
 
     /// Time passes until somebody is due, who then acts.
     pub(crate) async fn next_actor(&mut self) -> Result<()> {
+        self.next_actor_before(Duration::MAX).await.map(drop)
+    }
+
+    /// Does the same, but returns false if nobody is due before `limit`.
+    pub(crate) async fn next_actor_before(&mut self, limit: Duration) -> Result<bool> {
         let agents = self.dpus.iter().enumerate().map(|(at, dpu)| (dpu.next_pass, Actor::Agent(at)));
         let looks = self.hosts.iter().enumerate().map(|(at, host)| (host.next_look, Actor::Host(at)));
         let driver = self.is_rolling().then(|| (self.clock.elapsed() + Duration::from_secs(10), Actor::Rollout));
         let Some((mut due, mut actor)) = agents.chain(looks).chain(driver).min_by_key(|(due, _)| *due) else {
-            return Ok(());
+            return Ok(false);
         };
-        if self.schedule_until(due).await {
+        if self.schedule_until(due.min(limit)).await {
             (due, actor) = (self.clock.elapsed(), Actor::Scheduler);
         }
-        self.clock.pass(due.saturating_sub(self.clock.elapsed()) + Duration::from_millis(self.rng.u64(1..900)));
+        if due >= limit {
+            return Ok(false);
+        }
+        let delay = Duration::from_millis(self.rng.u64(self.setup.pace.delay_millis.clone()));
+        self.clock.pass(due.saturating_sub(self.clock.elapsed()) + delay);
         match actor {
             Actor::Agent(at) => self.agent_pass(at).await,
             Actor::Host(at) => self.host_looks(at).await,
             Actor::Scheduler => self.evaluate().await,
             Actor::Rollout => self.advance_rollout().await,
-        }
+        }?;
+        Ok(true)
     }
 
     /// Machines that their BMCs have started boot, and DPUs boot with their host's power.
@@ -104,7 +131,7 @@ impl Site {
         let now = self.clock.elapsed();
         for at in 0..self.hosts.len() {
             let machine = self.machines.with(&self.hosts[at].bmc, |machine| machine.clone());
-            let boot = Duration::from_secs(self.rng.u64(if self.careless.is_some() { 20..60 } else { 60..240 }));
+            let boot = Duration::from_secs(self.rng.u64(self.setup.pace.boot_secs.clone()));
             let host = &mut self.hosts[at];
             let lost_power = host.power_losses != machine.power_losses;
             if host.boots != machine.boots || !machine.on {

@@ -18,6 +18,7 @@ use crate::{
     config::{REFUSED_FUNCTION, Versions},
     logs::SECRET,
     site::Site,
+    violation::Check,
 };
 
 /// Tenant organizations.
@@ -221,7 +222,8 @@ impl Site {
 
     pub(crate) async fn release(&mut self, id: InstanceId) -> Result<()> {
         self.careless.iter_mut().for_each(|careless| careless.give_up(&id.value));
-        let what = format!("instance {} is released", short(&id));
+        // The ids of a year's instances are random, so they must stay out of the story.
+        let what = if self.is_year() { "an instance is released".to_owned() } else { format!("instance {} is released", short(&id)) };
         let (forge, request) =
             (self.controller.forge.clone(), InstanceReleaseRequest { id: Some(id), ..Default::default() });
         match self.call(async move { forge.release_instance(Request::new(request)).await }).await? {
@@ -275,18 +277,16 @@ impl Site {
         if let Some((dpu, wanted)) = self.never_ran(record) {
             bail!("instance {} is shown as applied, but {dpu} never ran {wanted:?}", id.value);
         }
-        if !is_ready || !self.trusts_rules() {
+        if !is_ready {
             return Ok(());
         }
-        for host in &self.hosts {
+        for (at, host) in self.hosts.iter().enumerate() {
             let of_this = host.rented.as_ref().filter(|(rented, _)| *rented == id.value);
             let boots = self.machines.with(&host.bmc, |machine| machine.boots);
-            ensure!(
-                of_this.is_none_or(|(_, before)| boots > *before),
-                "instance {} is shown as ready, but {} has not booted for it",
-                id.value,
-                host.name
-            );
+            if of_this.is_some_and(|(_, before)| boots <= *before) && host.has_run.as_ref() != Some(&id.value) {
+                let text = format!("{} is ready for its tenant, but was not restarted", host.name);
+                self.violation_on(at, Check::Ready, &text);
+            }
         }
         self.say(&format!("instance {} is ready", short(&id)), "");
         Ok(())

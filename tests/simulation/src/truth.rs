@@ -81,6 +81,10 @@ impl Given {
         let mut bare = (**config).clone();
         // Does not change what a DPU forwards.
         bare.instance = None;
+        // A group's own version stands for its rules. The site adds others while its image runs (docs/isolation.md).
+        for group in bare.tenant_interfaces.iter_mut().filter_map(|port| port.network_security_group.as_mut()) {
+            group.rules.clear();
+        }
         let next =
             Last { network: config.managed_host_config_version.parse()?, instance, content: bare.encode_to_vec() };
         if let Some(last) = self.0.get(dpu) {

@@ -118,9 +118,20 @@ impl Day<'_> {
         self.site.rng.choice(free).map(|at| at + 1)
     }
 
-    /// Returns a tenant and a VPC, which that tenant creates unless it exists.
+    /// Operators mostly quarantine a host for what its tenant does.
+    fn some_suspect_host(&mut self) -> usize {
+        match self.site.rng.choice(&self.site.world.tenants.servers).map(|server| server.at) {
+            Some(at) if self.site.chance(70) => at + 1,
+            _ => self.site.rng.usize(1..=self.site.hosts.len()),
+        }
+    }
+
+    /// Returns a tenant with few servers, and a VPC that this tenant creates unless it exists.
     fn some_vpc(&mut self) -> (String, String) {
-        let tenant = pick(&mut self.site.rng, &TENANTS).to_owned();
+        let mut tenants = TENANTS;
+        self.site.rng.shuffle(&mut tenants);
+        tenants.sort_by_key(|tenant| self.servers.iter().filter(|server| server.tenant == *tenant).count());
+        let tenant = tenants[0].to_owned();
         let vpc = pick(&mut self.site.rng, &VPCS).to_owned();
         if vpc != FIRST_VPC {
             self.add(TenantEvent::CreateVpc { tenant: tenant.clone(), name: vpc.clone(), routed: vpc == ROUTED_VPC });
@@ -145,12 +156,12 @@ impl Day<'_> {
             15..22 => self.for_a_while(TenantEvent::ShutDown { tenant, name }, start),
             22..35 => self.add(TenantEvent::Restart { tenant, name }),
             35..55 => self.add(TenantEvent::Reinstall { tenant, name }),
-            55..80 => {
+            55..75 => {
                 let group = self.site.chance(80).then(|| self.put_group(&tenant));
                 self.add(TenantEvent::SetGroup { tenant, name, group });
             }
             _ => {
-                let host = self.site.rng.usize(1..=self.site.hosts.len());
+                let host = self.some_suspect_host();
                 self.for_a_while(TenantEvent::Quarantine { host }, TenantEvent::EndQuarantine { host });
             }
         }

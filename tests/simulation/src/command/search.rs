@@ -1,10 +1,7 @@
-//! `simulate`: runs simulations of a site by their seeds.
+//! Runs searches by their seeds, and prints the shortened story of one that breaks a rule.
 
 use std::{
     collections::BTreeMap,
-    num::ParseIntError,
-    ops::RangeInclusive,
-    path::PathBuf,
     process::ExitCode,
     sync::{
         atomic::{AtomicU64, Ordering},
@@ -14,57 +11,12 @@ use std::{
     time::Instant,
 };
 
-use clap::Parser;
 use simulation::{Outcome, Plan};
 
-#[global_allocator]
-static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+use crate::arguments::Arguments;
 
 const OUT_OF_REAL_TIME: &str = "loading and testing the pack did not end within";
 const REPEATS: usize = 2;
-
-/// Searches for a way to break the safety rules of a simulated site.
-#[derive(Debug, Parser)]
-struct Arguments {
-    /// Seed of the first simulation; without it, a fresh one.
-    #[arg(long)]
-    seed: Option<u64>,
-    /// Number of simulations, with seeds that rise by one.
-    #[arg(long, default_value_t = 1)]
-    seeds: u64,
-    /// Steps of each: 10,000, or a few hundred with --careless.
-    #[arg(long)]
-    steps: Option<u32>,
-    /// Only these steps, e.g. 3,17-20.
-    #[arg(long, value_delimiter = ',', conflicts_with = "steps", value_parser = range)]
-    only: Vec<RangeInclusive<u32>>,
-    /// Uses the PostgreSQL server that SITE_TEST_POSTGRES names, instead of SQLite.
-    #[arg(long)]
-    postgres: bool,
-    /// An operator makes mistakes in rules and sheets, and restores or loses the database.
-    #[arg(long, conflicts_with = "postgres")]
-    careless: bool,
-    /// Uses the pack in this directory instead of the shipped one.
-    #[arg(long, value_name = "DIR")]
-    rules: Option<PathBuf>,
-    /// Simulates all seeds, with one line for each that breaks a rule, and no story.
-    #[arg(long)]
-    keep_going: bool,
-    /// Prints the story of each simulation while it happens.
-    #[arg(long)]
-    trace: bool,
-    /// Ends with the last step, without a time in which nothing fails.
-    #[arg(long)]
-    unsettled: bool,
-    /// Prints the story of a failed simulation as it is, instead of searching for a shorter one.
-    #[arg(long)]
-    as_it_is: bool,
-}
-
-fn range(text: &str) -> Result<RangeInclusive<u32>, ParseIntError> {
-    let (first, last) = text.split_once('-').unwrap_or((text, text));
-    Ok(first.parse()?..=last.parse()?)
-}
 
 impl Arguments {
     fn plan(&self, seed: u64) -> Plan {
@@ -94,11 +46,12 @@ impl Arguments {
     }
 }
 
-fn main() -> ExitCode {
-    let (arguments, began) = (&Arguments::parse(), Instant::now());
-    let first = arguments.seed.unwrap_or_else(|| fastrand::u64(1_000..1_000_000_000));
-    let (next, end) = (&AtomicU64::new(first), first.saturating_add(arguments.seeds));
-    let workers = if arguments.trace { 1 } else { thread::available_parallelism().map_or(1, usize::from) };
+pub(crate) fn run(arguments: &Arguments) -> ExitCode {
+    let began = Instant::now();
+    let seeds = arguments.chosen_seeds();
+    let next = &AtomicU64::new(seeds.start);
+    let end = seeds.end;
+    let workers = arguments.workers();
     let (mut counts, mut failed, mut broken) = (BTreeMap::<_, u64>::new(), None, 0);
     thread::scope(|scope| {
         let (sender, outcomes) = mpsc::channel();

@@ -1,0 +1,11 @@
+title: One rule can decommission the whole free fleet unasked
+shows:
+  - {check: free_fleet, says: ["in Decommissioning"]}
+events:
+  - rule_edits:
+      do: add_line
+      line: >-
+        any_state("retire").within("Ready").go("Decommissioning/SuppressingSiteExplorer")
+        .when(|h| !h.instance.present && "eol=yes" in h.host.labels);
+  - rule_edits: {do: label, key: eol, hosts: [1, 2, 3, 4, 5, 6, 7, 8]}
+  - wait: 240

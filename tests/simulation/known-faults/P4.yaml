@@ -1,0 +1,13 @@
+title: A rule can put a leaving tenant's running system on the admin network
+shows:
+  - {check: admin_network, says: ["after edited rules have moved it", "to Assigned/SwitchToAdminNetwork"]}
+events:
+  - tenants: {do: create_server, tenant: amber, name: web}
+  - rest
+  - rule_edits:
+      do: add_line
+      line: >-
+        any_state("faster").within("Assigned/Ready").go("Assigned/SwitchToAdminNetwork")
+        .when(|h| h.instance.deletion_requested);
+  - tenants: {do: give_back, tenant: amber, name: web}
+  - wait: 120

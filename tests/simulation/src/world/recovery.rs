@@ -1,0 +1,23 @@
+//! What has happened to the site's database, and what operators have decided about that.
+
+use std::{collections::BTreeSet, path::PathBuf, time::Duration};
+
+#[derive(Debug, Default)]
+pub(crate) struct Recovery {
+    /// The directory of a year's last backup.
+    pub(crate) backup: Option<PathBuf>,
+    /// How often the database was replaced with an older or an empty one.
+    pub(crate) replacements: u32,
+    /// The DPUs whose configuration is from a lost database. Each stays here until it runs one from the present database.
+    pub(crate) inherited_dpus: BTreeSet<usize>,
+    /// The instances that were allocated while one of those DPUs was silent or accepted, each with that DPU.
+    pub(crate) blind_allocations: BTreeSet<(String, usize)>,
+    /// The hosts of which an operator has accepted a fenced DPU, until they are next free and wiped.
+    pub(crate) accepted_hosts: BTreeSet<usize>,
+    /// The hosts that an operator has quarantined in order to accept their DPUs.
+    pub(crate) quarantined_hosts: BTreeSet<usize>,
+    /// The hosts whose deletion an operator has forced, until they are gone.
+    pub(crate) forced_deletions: BTreeSet<usize>,
+    /// When the operator next looks after a restored site.
+    pub(crate) next_look: Duration,
+}

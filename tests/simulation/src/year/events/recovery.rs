@@ -1,0 +1,31 @@
+//! What happens to the controller, its clock and its database.
+
+use serde::{Deserialize, Serialize};
+
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[serde(tag = "do", rename_all = "snake_case", deny_unknown_fields)]
+pub(crate) enum RecoveryEvent {
+    /// The controller is killed, and starts again at once.
+    Restart,
+    /// The controller is killed, and starts again after this time.
+    Outage { seconds: u32 },
+    /// The wall clock is set forward, or back if the number is negative.
+    StepClock { seconds: i64 },
+    /// An operator runs `sitectl backup`.
+    BackUp,
+    /// An operator runs `sitectl restore` with the last backup, which pauses the site.
+    Restore,
+    /// Somebody copies the last backup's file over the database.
+    CopyBack,
+    /// An operator runs `sitectl resume`.
+    Resume {
+        #[serde(default)]
+        force: bool,
+    },
+    /// An operator decides about each fenced DPU, as the manual says.
+    Recover,
+    /// An operator deletes a host by force, unless it has an instance.
+    DeleteHost { host: usize },
+    /// An operator adds a deleted host again.
+    AddHost { host: usize },
+}

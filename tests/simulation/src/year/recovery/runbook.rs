@@ -1,0 +1,95 @@
+//! What an operator does after a restore, as docs/backup.md says.
+
+use std::time::Duration;
+
+use anyhow::Result;
+use app::Interlock;
+use proto::site::{PassInterlockRequest, site_server::Site as _};
+use tonic::Request;
+
+use crate::{
+    bmc::Machine,
+    site::Site,
+    year::{events::tenants::TenantEvent, tenants},
+};
+
+/// The operator looks after a restored site at this interval.
+pub(super) const DELAY: Duration = Duration::from_secs(10 * 60);
+
+/// Whether a DPU has an agent, and its host was not stopped by its tenant.
+pub(super) fn should_report(site: &Site, dpu: usize) -> bool {
+    let dpu = &site.dpus[dpu];
+    !dpu.is_plain && !site.world.tenants.on_host(dpu.host).is_some_and(|server| server.is_stopped)
+}
+
+/// Follows the runbooks of `SitePaused` and `HostsHeld`, and ends the quarantines that have done their work.
+pub(super) async fn look_after_site(site: &mut Site) -> Result<()> {
+    for at in site.world.recovery.quarantined_hosts.clone() {
+        if !site.has_inherited_dpu(at) && site.truth.host(&site.hosts[at].id).is_none_or(|one| one.instance.is_none()) {
+            site.world.recovery.quarantined_hosts.remove(&at);
+            tenants::happen(site, &TenantEvent::EndQuarantine { host: at + 1 }).await?;
+        }
+    }
+    let now = site.clock.elapsed();
+    let is_paused = site.controller.store.paused_since().is_some();
+    let has_work = is_paused || !site.world.recovery.inherited_dpus.is_empty();
+    if !has_work || now < site.world.recovery.next_look {
+        return Ok(());
+    }
+    site.world.recovery.next_look = now + DELAY;
+    decide_about_all_hosts(site).await?;
+    for dpu in site.world.recovery.inherited_dpus.clone() {
+        look_after_silent_dpu(site, dpu).await?;
+    }
+    if !is_paused {
+        return Ok(());
+    }
+    // Without the word of a DPU, the operator resumes only after making sure that it is off.
+    let force = site.world.recovery.inherited_dpus.iter().all(|dpu| !should_report(site, *dpu));
+    site.resume_site(force).await
+}
+
+/// Brings back a DPU whose host is off. If it cannot report, the operator checks the host, and lets it pass.
+async fn look_after_silent_dpu(site: &mut Site, dpu: usize) -> Result<()> {
+    let at = site.dpus[dpu].host;
+    if should_report(site, dpu) {
+        site.machines.with(&site.hosts[at].bmc, Machine::turn_on);
+        return Ok(());
+    }
+    let Some((Interlock::Database, action)) = site.holds.get(&at).cloned() else { return Ok(()) };
+    let host = site.hosts[at].name.clone();
+    let what = format!("an operator has checked {host}, and lets it pass");
+    let request = PassInterlockRequest { host, interlock: Interlock::Database.name().to_owned(), action };
+    let operators = site.controller.operators.clone();
+    site.request(&what, async move { operators.pass_interlock(Request::new(request)).await }).await
+}
+
+pub(super) async fn decide_about_all_hosts(site: &mut Site) -> Result<()> {
+    for at in 0..site.hosts.len() {
+        decide_about_host(site, at).await?;
+    }
+    Ok(())
+}
+
+/// Warns the tenant of a lost instance, deletes an instance that had ended, and accepts the host's fenced DPUs.
+pub(super) async fn decide_about_host(site: &mut Site, at: usize) -> Result<()> {
+    site.read_truth().await?;
+    let stored = site.truth.host(&site.hosts[at].id).and_then(|record| Some(record.instance.as_ref()?.id));
+    let Some(careless) = &mut site.careless else { return Ok(()) };
+    for rental in careless.rentals.values_mut().filter(|rental| rental.host == at && rental.is_forgotten) {
+        rental.is_given_up = true;
+    }
+    let ended = stored.filter(|id| careless.rentals.get(&id.to_string()).is_some_and(|rental| rental.is_given_up));
+    let fenced = site.fenced_dpus(at);
+    if let Some(ended) = ended {
+        site.release(ended.into()).await?;
+        if !fenced.is_empty() && site.served_instance(at).is_some_and(|served| served != ended.to_string()) {
+            site.world.recovery.quarantined_hosts.insert(at);
+            tenants::happen(site, &TenantEvent::Quarantine { host: at + 1 }).await?;
+        }
+    }
+    for dpu in fenced {
+        site.accept_dpu(at, dpu).await?;
+    }
+    Ok(())
+}

@@ -1,0 +1,54 @@
+//! What an operator does for the hosts that wrong rules have left behind, once those are rolled back.
+
+use std::time::Duration;
+
+use anyhow::Result;
+use app::Interlock;
+
+use crate::{records::DECOMMISSIONED, site::Site};
+
+const INTERVAL: Duration = Duration::from_secs(60);
+
+pub(super) async fn look_after_hosts(site: &mut Site) -> Result<()> {
+    let now = site.clock.elapsed();
+    if now < site.world.rule_edits.next_look {
+        return Ok(());
+    }
+    site.world.rule_edits.next_look = now + INTERVAL;
+    end_holds(site).await?;
+    bring_back(site).await
+}
+
+/// Follows the runbook of `HostsHeld` in docs/alerts.md: hosts are returned before any `resume`.
+async fn end_holds(site: &mut Site) -> Result<()> {
+    let mut has_returned = false;
+    for at in Vec::from_iter(site.holds.keys().copied()) {
+        let record = site.truth.host(&site.hosts[at].id);
+        if record.is_some_and(|record| record.life.outcome.reason.contains("interlock return")) {
+            site.return_to_tenant(at).await?;
+            has_returned = true;
+        }
+    }
+    if !has_returned && site.holds.values().any(|(interlock, _)| *interlock == Interlock::Budget) {
+        site.resume_interruptions().await?;
+    }
+    Ok(())
+}
+
+/// docs/decommission.md: a decommissioned host stays until it is deleted, and a deleted one until it is restored.
+async fn bring_back(site: &mut Site) -> Result<()> {
+    for at in 0..site.hosts.len() {
+        let is_lost = site.world.rule_edits.lost_hosts.contains(&at);
+        match site.truth.host(&site.hosts[at].id) {
+            None if is_lost => site.add_again(at).await?,
+            None => {}
+            Some(record) if record.life.state.as_str() == DECOMMISSIONED && site.is_misled(at) => {
+                site.ask_for(at, "force_delete").await?;
+            }
+            Some(_) => {
+                site.world.rule_edits.lost_hosts.remove(&at);
+            }
+        }
+    }
+    Ok(())
+}

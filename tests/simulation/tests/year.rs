@@ -1,0 +1,63 @@
+//! How a year and a script pass and fail. `tests/run --all` runs the known faults and some weeks, `--long` whole years.
+
+use std::fs;
+
+use anyhow::Result;
+use simulation::{Course, YearOutcome, YearPlan};
+
+fn live_script(text: &str) -> Result<YearOutcome> {
+    let dir = testbed::test_dir();
+    let file = dir.path().join("script.yaml");
+    fs::write(&file, text)?;
+    YearPlan::new(1, Course::Script(file)).live()
+}
+
+#[test]
+fn a_seed_always_lives_the_same_year() {
+    let mut plan = YearPlan::new(3, Course::Episodes(1));
+    plan.topics = vec!["tenants".to_owned()];
+    let one = plan.live().unwrap();
+    let other = plan.live().unwrap();
+    assert!(one.failures.is_empty() && one.counts.contains_key("events"), "{one}");
+    assert_eq!(one.hash, other.hash);
+    assert_eq!(one.to_string(), other.to_string());
+}
+
+#[test]
+fn an_entry_fails_once_its_fault_no_longer_shows() {
+    let script = "shows: [{check: offer, says: [it leaks]}]\nevents: [hardware: {do: leak, host: 1}, wait: 300]";
+    let expected = r#"no violation of `offer` says ["it leaks"]; if the fault is mended, strike it from `shows`"#;
+    assert_eq!(live_script(script).unwrap().failures, [expected]);
+}
+
+#[test]
+fn an_own_pack_that_offers_leaking_hosts_is_found_out() {
+    let dir = testbed::test_dir();
+    let pack = dir.path().join("pack");
+    fs::create_dir(&pack).unwrap();
+    for file in controller::read_pack_dir(&testbed::workspace().join("rules/managed_host")).unwrap() {
+        if file.path.ends_with(".rhai") {
+            fs::write(pack.join(file.path), file.text.replace("h.sensors.leaks", "h.sensors.intrusions")).unwrap();
+        }
+    }
+    let script = dir.path().join("leak.yaml");
+    fs::write(&script, "events: [hardware: {do: leak, host: 1}, wait: 300]").unwrap();
+    let mut plan = YearPlan::new(1, Course::Script(script));
+    plan.rules = Some(pack);
+    assert_eq!(plan.live().unwrap().failures, ["`shows` does not list offer: host-1 is on offer, but it leaks"]);
+}
+
+#[test]
+fn a_mistake_in_a_script_is_refused_with_its_cause() {
+    let mistakes = [
+        ("events:\n- wait: 1\n- hardware: {do: leek, host: 1}", "script.yaml:3"),
+        ("events:\n- hardware: {do: leak, host: 9}", "there is no host 9"),
+        ("events:\n- tenants: {do: quarantine, host: 0}", "there is no host 0"),
+        ("events: [wait: 9999999]", "use `jump`"),
+        ("events: []", "has no events"),
+    ];
+    for (script, cause) in mistakes {
+        let error = format!("{:#}", live_script(script).unwrap_err());
+        assert!(error.contains(cause), "{error}");
+    }
+}
