@@ -20,7 +20,7 @@ mod subscription;
 mod trial;
 
 pub(crate) use builds::BuildSource;
-pub(crate) use fabric_link::FabricLink;
+pub(crate) use fabric_link::{CallFault, FabricLink};
 pub(crate) use fetch::Instruction;
 pub(crate) use relay::BootRelay;
 pub(crate) use report::Report;

@@ -7,15 +7,16 @@ use std::{
 };
 
 use proto::fabric::{FabricStatus, port_reading::Link};
-use types::infiniband::Opening;
+use types::{infiniband::Opening, steady_now};
 
 use super::{
     ledger::Ledger,
+    link::ControllerLink,
     manager::{FabricFault, Manager},
-    settings::{FabricSettings, Period},
+    settings::Period,
     wanted::Wanted,
 };
-use crate::controller::{FabricLink, Retry};
+use crate::controller::Retry;
 
 /// Changes that keep coming are applied together, at the latest this long after the first.
 const LONGEST_BATCH: Duration = Duration::from_secs(3);
@@ -29,7 +30,6 @@ const HEARTBEAT: Duration = Duration::from_secs(10);
 const SURVEY_GAP: Duration = Duration::from_secs(1);
 
 pub(super) struct Keeper<M> {
-    link: FabricLink,
     manager: M,
     period: Period,
     ledger: Ledger,
@@ -58,17 +58,19 @@ struct Faults {
     read: Option<FabricFault>,
 }
 
+fn elapsed(since: Instant) -> Duration {
+    steady_now().saturating_duration_since(since)
+}
+
 impl<M: Manager> Keeper<M> {
-    pub(super) fn new(settings: &FabricSettings, manager: M) -> Self {
-        let FabricSettings { controller, tls, rpc, period, .. } = settings.clone();
+    pub(super) fn new(period: Period, manager: M) -> Self {
         Self {
-            link: FabricLink::new(controller, tls, rpc, period.poll),
             manager,
             period,
             ledger: Ledger::default(),
             offered: None,
             applied: None,
-            changed_at: Instant::now(),
+            changed_at: steady_now(),
             surveyed_at: None,
             is_survey_old: false,
             reads_all: false,
@@ -81,11 +83,11 @@ impl<M: Manager> Keeper<M> {
         }
     }
 
-    pub(super) async fn run(mut self, alive: impl Fn(), stop: impl Future<Output = ()>) {
+    pub(super) async fn run(mut self, mut link: impl ControllerLink, alive: impl Fn(), stop: impl Future<Output = ()>) {
         let mut stop = pin!(stop);
         loop {
             let next = tokio::time::Instant::now() + self.period.poll;
-            let trouble = self.pass().await;
+            let trouble = self.pass(&mut link).await;
             if trouble != self.logged {
                 match trouble.as_str() {
                     "" => tracing::info!("the controller and the fabric answer"),
@@ -103,19 +105,19 @@ impl<M: Manager> Keeper<M> {
     }
 
     /// Returns what is wrong, for the log.
-    async fn pass(&mut self) -> String {
+    pub(super) async fn pass(&mut self, link: &mut impl ControllerLink) -> String {
         // A spoilt file joins all tenants, so it is put back also while the controller is away.
         let restored = self.manager.restore().await;
         if restored != Ok(false) && self.faults.restore.is_none() {
             self.ledger.doubt_all();
         }
         if restored == Ok(true) {
-            self.changed_at = Instant::now();
+            self.changed_at = steady_now();
             self.ledger.doubt_all();
         }
         self.faults.restore = restored.err();
         let known = self.offered.as_ref().map(|(wanted, _)| wanted).or(self.applied.as_ref());
-        let fetched = match self.link.fetch(known.map_or("", |wanted| &wanted.version)).await {
+        let fetched = match link.fetch(known.map_or("", |wanted| &wanted.version)).await {
             Ok(fetched) => fetched.map(Wanted::of).transpose(),
             Err(fault) => {
                 self.reported = None;
@@ -130,21 +132,21 @@ impl<M: Manager> Keeper<M> {
             self.ledger.forget_readings();
             self.faults.read = Some(fault);
         }
-        self.report().await
+        self.report(link).await
     }
 
     /// Applies the newest configuration once no newer one follows, or else repairs drift.
     async fn apply(&mut self, fetched: Option<Wanted>) {
-        let (now, is_fresh) = (Instant::now(), fetched.is_some());
+        let (now, is_fresh) = (steady_now(), fetched.is_some());
         if let Some(wanted) = fetched {
             self.offered = Some((wanted, self.offered.as_ref().map_or(now, |(_, since)| *since)));
         }
         let (wanted, insist) = match (&self.offered, &self.applied) {
-            (Some((_, since)), _) if is_fresh && since.elapsed() < LONGEST_BATCH => return,
+            (Some((_, since)), _) if is_fresh && elapsed(*since) < LONGEST_BATCH => return,
             (Some(_), _) if !self.applying.may_try(&(), now) => return,
             (Some((wanted, _)), _) => (wanted, false),
             (None, Some(wanted)) if self.ledger.has_drift(wanted) => {
-                if self.changed_at.elapsed() < SETTLING || !self.repairing.may_try(&(), now) {
+                if elapsed(self.changed_at) < SETTLING || !self.repairing.may_try(&(), now) {
                     return;
                 }
                 tracing::warn!("ports have other keys than they should");
@@ -162,7 +164,7 @@ impl<M: Manager> Keeper<M> {
             return;
         }
         self.applying.reset();
-        self.changed_at = Instant::now();
+        self.changed_at = steady_now();
         if let Some((wanted, _)) = self.offered.take() {
             self.ledger.follow(&wanted);
             self.applied = Some(wanted);
@@ -174,9 +176,9 @@ impl<M: Manager> Keeper<M> {
         let Some(wanted) = self.applied.as_ref() else { return Ok(()) };
         let is_urgent = self.is_survey_old || self.faults.read.is_some() || self.ledger.needs_survey();
         let pause = if is_urgent { SURVEY_GAP.min(self.period.survey) } else { self.period.survey };
-        if self.surveyed_at.is_none_or(|at| at.elapsed() >= pause) {
+        if self.surveyed_at.is_none_or(|at| elapsed(at) >= pause) {
             let survey = self.manager.survey().await;
-            self.surveyed_at = Some(Instant::now());
+            self.surveyed_at = Some(steady_now());
             let survey = survey?;
             (self.openings, self.reads_all, self.is_survey_old, self.faults.read) =
                 (survey.openings, survey.has_tables, false, None);
@@ -190,7 +192,7 @@ impl<M: Manager> Keeper<M> {
         if due.is_empty() {
             return Ok(());
         }
-        let is_settling = self.changed_at.elapsed() < SETTLING;
+        let is_settling = elapsed(self.changed_at) < SETTLING;
         for reading in self.manager.read(&due).await? {
             self.is_survey_old |= is_settling && reading.link() != Link::Active;
             self.ledger.record(reading, wanted, is_settling);
@@ -199,7 +201,7 @@ impl<M: Manager> Keeper<M> {
     }
 
     /// Reports if anything has changed, or the heartbeat is due.
-    async fn report(&mut self) -> String {
+    async fn report(&mut self, link: &mut impl ControllerLink) -> String {
         let Faults { config, restore, apply, read } = &self.faults;
         let fault =
             [read, config, apply, restore].into_iter().flatten().next().map(ToString::to_string).unwrap_or_default();
@@ -210,11 +212,11 @@ impl<M: Manager> Keeper<M> {
             openings: self.openings.iter().map(|opening| opening.name().to_owned()).collect(),
             ..self.ledger.status()
         };
-        if self.reported.as_ref().is_some_and(|(last, at)| *last == status && at.elapsed() < HEARTBEAT) {
+        if self.reported.as_ref().is_some_and(|(last, at)| *last == status && elapsed(*at) < HEARTBEAT) {
             return fault;
         }
-        match self.link.report(status.clone()).await {
-            Ok(()) => self.reported = Some((status, Instant::now())),
+        match link.report(status.clone()).await {
+            Ok(()) => self.reported = Some((status, steady_now())),
             Err(failure) => return format!("the report does not reach the controller: {failure}"),
         }
         fault

@@ -1,11 +1,13 @@
 //! `fabric-agent`: gives an InfiniBand fabric the partitions that the controller wants, and reports what it reads.
 //!
 //! ```text
+//! stepped                   only for simulations: single passes
 //! keeper                    one pass after the other
 //! opensm, ufm, simulated    the subnet managers
 //! partitions_file           renders OpenSM's file, and proves it
 //! hangup                    which processes may be signalled
 //! ledger                    what was read of each port, and which is next
+//! link                      what the controller can be asked
 //! manager                   what a subnet manager can do
 //! wanted                    what the controller wants
 //! settings                  the configuration file
@@ -14,21 +16,31 @@
 mod hangup;
 mod keeper;
 mod ledger;
+mod link;
 mod manager;
 mod opensm;
 mod partitions_file;
 mod settings;
 #[cfg(feature = "simulated")]
 mod simulated;
+#[cfg(feature = "simulated")]
+mod stepped;
 mod ufm;
 mod wanted;
 
 use anyhow::Context as _;
 
 use self::{keeper::Keeper, opensm::OpenSm, ufm::Ufm};
-use crate::state::StateDirLock;
+use crate::{controller::FabricLink, state::StateDirLock};
 
 pub use settings::FabricSettings;
+#[cfg(feature = "simulated")]
+pub use stepped::SteppedAgent;
+
+fn link_of(settings: &FabricSettings) -> FabricLink {
+    let FabricSettings { controller, tls, rpc, period, .. } = settings.clone();
+    FabricLink::new(controller, tls, rpc, period.poll)
+}
 
 /// Runs passes until `stop` is ready. `alive` is called after each.
 ///
@@ -42,10 +54,10 @@ pub async fn run(settings: FabricSettings, alive: impl Fn(), stop: impl Future<O
     let _lock = lock.with_context(|| format!("another fabric-agent runs with the state directory {state_dir}"))?;
     tracing::info!("fabric-agent {} for {}", env!("CARGO_PKG_VERSION"), settings.controller.join(", "));
     match &settings.ufm {
-        Some(ufm) => Keeper::new(&settings, Ufm::new(ufm.clone())).run(alive, stop).await,
+        Some(ufm) => Keeper::new(settings.period, Ufm::new(ufm.clone())).run(link_of(&settings), alive, stop).await,
         None => {
             let opensm = OpenSm::open(settings.opensm.clone().unwrap_or_default(), &settings.state_dir)?;
-            Keeper::new(&settings, opensm).run(alive, stop).await;
+            Keeper::new(settings.period, opensm).run(link_of(&settings), alive, stop).await;
         }
     }
     Ok(())
@@ -64,6 +76,6 @@ pub async fn simulate(
 ) -> anyhow::Result<()> {
     let text = format!("controller = '{controller}'\nperiod = {{poll_secs = 0.1, survey_secs = 1}}\n[opensm]");
     let settings = FabricSettings::parse(&text).map_err(anyhow::Error::msg)?;
-    Keeper::new(&settings, simulated::Simulated::new(down)).run(|| (), stop).await;
+    Keeper::new(settings.period, simulated::Simulated::new(down)).run(link_of(&settings), || (), stop).await;
     Ok(())
 }

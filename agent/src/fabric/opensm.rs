@@ -5,7 +5,7 @@ use std::{
     io,
     path::{Path, PathBuf},
     sync::Arc,
-    time::{Duration, Instant},
+    time::Duration,
 };
 
 use anyhow::Context as _;
@@ -218,12 +218,12 @@ impl Manager for OpenSm {
     }
 
     async fn read(&mut self, ports: &[Guid]) -> Result<Vec<PortReading>, FabricFault> {
-        let (mut readers, mut readings, began) = (JoinSet::new(), Vec::new(), Instant::now());
+        let (mut readers, mut readings, began) = (JoinSet::new(), Vec::new(), types::steady_now());
         for cable in ports.iter().filter_map(|guid| self.cables.get(guid).copied()) {
             if readers.len() == READERS {
                 readings.extend(readers.join_next().await.and_then(Result::ok));
             }
-            if began.elapsed() > READING_LIMIT {
+            if types::steady_now().saturating_duration_since(began) > READING_LIMIT {
                 break;
             }
             let diags = Arc::clone(&self.diags);
@@ -231,7 +231,14 @@ impl Manager for OpenSm {
                 fault: without_process(&why),
                 ..without_tables(cable.guid, Link::Unknown)
             };
-            readers.spawn(async move { diags.read(cable).await.unwrap_or_else(unread) });
+            let reading = async move { diags.read(cable).await.unwrap_or_else(unread) };
+            // Another task would be outside the simulated surroundings.
+            #[cfg(feature = "simulated")]
+            if crate::simulated::is_on() {
+                readings.push(reading.await);
+                continue;
+            }
+            readers.spawn(reading);
         }
         readings.extend(readers.join_all().await);
         Ok(readings)

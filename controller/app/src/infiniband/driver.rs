@@ -103,7 +103,7 @@ impl LastPass {
     /// Returns true if no full scan is due and the agent has sent no report since.
     fn is_reusable(&self, report: Option<&Arc<FabricStatus>>) -> bool {
         let is_same_report = self.report.as_ref().map(Arc::as_ptr) == report.map(Arc::as_ptr);
-        is_same_report && self.full_scan_at.elapsed() < FULL_SCAN_INTERVAL
+        is_same_report && types::steady_now().saturating_duration_since(self.full_scan_at) < FULL_SCAN_INTERVAL
     }
 }
 
@@ -140,7 +140,7 @@ impl Driver for Infiniband {
         let (report, reported_at) = self.exchange.report().unzip();
 
         // `last_pass` is taken out, so that a pass that fails or is overtaken is followed by a full scan.
-        let mut full_scan_at = Instant::now();
+        let mut full_scan_at = types::steady_now();
         let mut reusable = HashMap::new();
         if let Some(last) = self.last_pass.take()
             && last.is_reusable(report.as_ref())
