@@ -106,6 +106,8 @@ impl Draft<'_> {
             _ => {
                 let swap = FabricEvent::SwapAdapters { host, other, slot };
                 self.add_with_repair(swap.clone(), swap);
+                // Nobody notices the mistake before both hosts have booted.
+                self.events.push(Event::Wait(self.site.rng.u32(150..300)));
             }
         }
     }
