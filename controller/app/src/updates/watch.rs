@@ -98,8 +98,8 @@ impl UpdateWatch {
         }
     }
 
-    /// Makes each pass await its surveys one after the other, so that a simulation decides their order. One slow BMC
-    /// then holds up all hosts.
+    /// Makes each pass await its surveys one after the other, in the order of the hosts' ids, as a simulation needs it.
+    /// One slow BMC then holds up all hosts.
     #[must_use]
     pub fn one_by_one(self) -> Self {
         Self { is_one_by_one: true, ..self }
@@ -295,7 +295,12 @@ impl Driver for UpdateWatch {
         self.retries.retain(|id, _| site.host(id).is_some());
         let mut records = Vec::new();
         let mut before = Vec::new();
-        for record in site.all() {
+        let mut hosts = site.all();
+        if self.is_one_by_one {
+            // The cache's order differs from run to run, and decides which host is updated first.
+            hosts.sort_by(|one, other| one.host.id.cmp(&other.host.id));
+        }
+        for record in hosts {
             // A host whose standing cannot be read is held. It gets no offer, and its standing is not replaced.
             let Ok(standing) = Standing::FINDING.read_or_default(&record) else { continue };
             records.push(record);

@@ -14,9 +14,9 @@ use crate::{
 
 pub(super) fn draw(site: &mut Site) -> Vec<Event> {
     match site.rng.u32(..100) {
-        0..45 => newer_firmware(site),
-        45..70 => older_firmware(site),
-        70..85 => tenants_firmware(site),
+        0..55 => newer_firmware(site),
+        55..78 => older_firmware(site),
+        78..90 => tenants_firmware(site),
         _ => new_password(site),
     }
 }
@@ -58,7 +58,7 @@ fn next_file(site: &mut Site, published: &[File]) -> File {
     let mut file = last.next(site.chance(85));
     file.flaw = match site.rng.u32(..100) {
         0..15 => Some(Flaw::FailsToInstall),
-        15..35 if component == Component::Uefi => Some(Flaw::DoesNotBoot),
+        15..50 if component == Component::Uefi => Some(Flaw::DoesNotBoot),
         _ => None,
     };
     file
