@@ -18,7 +18,7 @@ pub(crate) struct Reached {
     pub(crate) stage: Option<u32>,
     /// The host got the target under this network version. Its DPUs must confirm this or a later one.
     pub(crate) version: u64,
-    /// The host's DPUs had these blocking alerts before they got the target.
+    /// The host's DPUs had these blocking alerts and failed builds before they got the target.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub(crate) alerts: BTreeSet<String>,
     /// The DPUs with these IDs were not working before they got the target, so their reports are ignored.

@@ -32,7 +32,7 @@ use super::{
     rollouts::{LockedView, RolloutError, Rollouts},
     stages::next_stage,
     stored::Phase,
-    watch::{DpuCondition, Tally, WatchedDpu, blocking_alerts, judge_dpu},
+    watch::{DpuCondition, Tally, WatchedDpu, blocking_alerts, failed_build, judge_dpu},
 };
 use crate::{
     findings::Reached,
@@ -141,7 +141,7 @@ impl Rollouts {
                 if reached.mark.unwatched.contains(dpu.id.as_str()) {
                     continue;
                 }
-                let condition = judge_dpu(&record, dpu, &reached, target, &rules);
+                let condition = judge_dpu(&record, dpu, &reached, &view.active, target, &rules);
                 // A tenant who stops a server silences its DPUs. A failure that they reported before still counts.
                 if is_stopped(&record, &rules) && !matches!(condition, DpuCondition::Failed(_)) {
                     continue;
@@ -274,6 +274,7 @@ impl Rollouts {
                 let rules = self.queries.rules().of(record);
                 for dpu in record.dpus.iter() {
                     mark.alerts.extend(blocking_alerts(record, dpu, &rules));
+                    mark.alerts.extend(failed_build(record, dpu));
                     if !stage.working_dpus.contains(&dpu.id) {
                         mark.unwatched.insert(dpu.id.to_string());
                     }

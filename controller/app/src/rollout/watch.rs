@@ -8,8 +8,8 @@
 //!    when the setting `patience_secs` has run out.
 //! 3. The resulting [`Tally`] says whether the rollout must go back, and whether the stage is over.
 //!
-//! Each change between good and not good restarts a DPU's clock, so a DPU that keeps changing holds its stage. A failed
-//! build of the agent counts against the target even if it failed before the rollout.
+//! A DPU's times of doubt add up until it has soaked, so one that keeps changing cannot hold its stage. A build that
+//! has failed on a DPU before does not count against a target that keeps the active build.
 //!
 //! The clocks are only in memory. After a restart of the controller, each DPU has its whole patience and soaks again.
 
@@ -19,7 +19,7 @@ use std::{
 };
 
 use fleet::{Dpu, HostRecord, RolloutSettings};
-use proto::MachineId;
+use proto::{MachineId, forge::RunningSoftware};
 use rules::{Prevented, RuleSet};
 use types::Timestamp;
 
@@ -56,6 +56,16 @@ pub(super) fn blocking_alerts(record: &HostRecord, dpu: &Dpu, rules: &RuleSet) -
     lines
 }
 
+/// Returns a line for the host's mark if a DPU reports a failed build. Its form must not change either.
+pub(super) fn failed_build(record: &HostRecord, dpu: &Dpu) -> Option<String> {
+    let running = record.observations.get(&dpu.id)?.details.software.as_deref()?;
+    if running.agent_error.is_empty() { None } else { Some(failed_build_line(dpu)) }
+}
+
+fn failed_build_line(dpu: &Dpu) -> String {
+    format!("{} has a failed build", dpu.name)
+}
+
 fn is_blocking(classification: &str, rules: &RuleSet) -> bool {
     let prevents = |what| rules.classifications_preventing(what).any(|known| known == classification);
     prevents(Prevented::Allocation) || prevents(Prevented::Readiness)
@@ -66,6 +76,7 @@ pub(super) fn judge_dpu(
     record: &HostRecord,
     dpu: &Dpu,
     reached: &DatedMark,
+    active: &FleetConfig,
     target: &FleetConfig,
     rules: &RuleSet,
 ) -> DpuCondition {
@@ -73,8 +84,16 @@ pub(super) fn judge_dpu(
     let Some(report) = record.observations.get(&dpu.id).filter(|report| report.observed_at > reached.at) else {
         return DpuCondition::Doubtful(format!("{name} has not reported since it got the change"));
     };
-    let software = report.details.software.as_deref();
-    if let Some(running) = software
+    let mut software: Option<RunningSoftware> = report.details.software.as_deref().cloned();
+    if let Some(running) = &mut software
+        && target.agent == active.agent
+        && reached.mark.alerts.contains(&failed_build_line(dpu))
+    {
+        // The DPU is judged like one that keeps its own agent.
+        running.takes_agent = false;
+        running.agent_error.clear();
+    }
+    if let Some(running) = &software
         && !running.agent_error.is_empty()
     {
         return DpuCondition::Failed(format!("{name} cannot run the agent's {}", running.agent_error));
@@ -86,7 +105,7 @@ pub(super) fn judge_dpu(
             None => DpuCondition::Doubtful(format!("{name} has not confirmed it")),
         };
     }
-    if let Some(part) = software.and_then(|running| target.missing_software(running)) {
+    if let Some(part) = software.and_then(|running| target.missing_software(&running)) {
         return DpuCondition::Doubtful(format!("{name} does not run its {part}"));
     }
     match blocking_alerts(record, dpu, rules).difference(&reached.mark.alerts).next() {
@@ -111,6 +130,31 @@ struct DpuHistory {
     since: Timestamp,
     /// The DPU was good for the whole soak time and has reported after that. A later doubt does not reset this.
     has_soaked: bool,
+    /// Before `since`, the DPU was not good for this long in all. Each whole soak time resets it.
+    earlier_doubt: Duration,
+}
+
+impl DpuHistory {
+    fn new(is_good: bool, now: Timestamp) -> Self {
+        Self { is_good, since: now, has_soaked: false, earlier_doubt: Duration::ZERO }
+    }
+
+    fn record(&mut self, is_good: bool, reported_at: Timestamp, now: Timestamp, soak: Duration) {
+        if self.is_good != is_good {
+            self.earlier_doubt = self.doubt(now);
+            self.is_good = is_good;
+            self.since = now;
+        }
+        if is_good && reported_at > self.since.after(soak) {
+            self.has_soaked = true;
+            self.earlier_doubt = Duration::ZERO;
+        }
+    }
+
+    /// Returns how long the DPU was not good since it was reached, or has last soaked.
+    fn doubt(&self, now: Timestamp) -> Duration {
+        if self.is_good { self.earlier_doubt } else { self.earlier_doubt + now.since(self.since) }
+    }
 }
 
 /// The result of one round over all watched DPUs.
@@ -203,7 +247,7 @@ impl Watch {
 
     fn count(&mut self, watched: WatchedDpu, now: Timestamp, settings: &RolloutSettings) {
         let history = self.update_history(&watched, now, settings.soak());
-        let is_overdue = now.since(history.since) > settings.patience();
+        let is_overdue = history.doubt(now) > settings.patience();
         let is_silent = now.since(watched.reported_at.max(self.began_at)) > settings.patience();
         let outcome = match watched.condition {
             DpuCondition::Failed(reason) => Outcome::Worse(reason),
@@ -221,15 +265,33 @@ impl Watch {
 
     fn update_history(&mut self, watched: &WatchedDpu, now: Timestamp, soak: Duration) -> DpuHistory {
         let is_good = watched.condition == DpuCondition::Good;
-        let initial = DpuHistory { is_good, since: now, has_soaked: false };
+        let initial = DpuHistory::new(is_good, now);
         let history = self.histories.entry(watched.dpu.id.clone()).or_insert(initial);
-        if history.is_good != is_good {
-            history.is_good = is_good;
-            history.since = now;
-        }
-        if is_good && watched.reported_at > history.since.after(soak) {
-            history.has_soaked = true;
-        }
+        history.record(is_good, watched.reported_at, now, soak);
         *history
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const POLL: Duration = Duration::from_secs(30);
+
+    /// Returns the doubt after one report for each sign, of which `+` is a good one.
+    fn doubt_after(reports: &str) -> Duration {
+        let mut now = Timestamp::default();
+        let mut history = DpuHistory::new(true, now);
+        for sign in reports.chars() {
+            history.record(sign == '+', now, now, 2 * POLL);
+            now = now.after(POLL);
+        }
+        history.doubt(now)
+    }
+
+    #[test]
+    fn doubts_add_up_until_a_dpu_has_soaked() {
+        assert_eq!(doubt_after("--+-++-"), 4 * POLL);
+        assert_eq!(doubt_after("--++++-"), POLL);
     }
 }

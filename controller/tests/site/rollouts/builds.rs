@@ -7,7 +7,7 @@ use proto::{
 use sha2::{Digest as _, Sha256};
 use tonic::{Request, Status};
 
-use super::Rolling;
+use super::{LINKS, Rolling};
 use crate::support::{Database, acknowledgement, dpu};
 
 on_each_database!(only_a_whole_build_is_rolled_out_and_only_to_dpus_that_take_it);
@@ -54,4 +54,27 @@ async fn only_a_whole_build_is_rolled_out_and_only_to_dpus_that_take_it(database
     let new = forge::RunningSoftware { agent_sha256: sha256.clone(), is_installed: false, ..installed };
     report(new.clone()).await;
     assert_eq!(report(new).await.state, "done");
+}
+
+#[tokio::test]
+async fn a_failed_build_counts_against_new_settings_only_if_it_fails_under_them() {
+    for (has_failed_before, state) in [(true, "running"), (false, "rolled_back")] {
+        let site = Rolling::start(4).await;
+        let report_failure = async || {
+            let agent_error = "build 7a800f140ae6: it has ended without a report".to_owned();
+            let software = forge::RunningSoftware { takes_agent: true, agent_error, ..Default::default() };
+            let status = acknowledgement(&dpu(3, 0), &site.config(&dpu(3, 0)).await.unwrap());
+            site.report(forge::DpuNetworkStatus { software: Some(software), ..status }).await.unwrap();
+        };
+        if has_failed_before {
+            report_failure().await;
+        }
+        site.apply(super::request(LINKS)).await.unwrap();
+        assert!(site.reached().await.contains(&3));
+        report_failure().await;
+
+        let status = site.advance().await;
+        assert_eq!(status.state, state);
+        assert_eq!(status.good_dpus, u32::from(has_failed_before));
+    }
 }

@@ -1,6 +1,4 @@
-title: A DPU that cannot run the active build sends a later rollout of settings back
-shows:
-  - {check: rollout, says: [a rollout that changes no build is rolled back for an earlier one]}
+title: A DPU that cannot run the active build does not send a later rollout of settings back
 events:
   - rollouts: {do: cut_off, host: 1, secs: 570}
   - wait: 360
