@@ -30,16 +30,22 @@ pub(super) fn judge(site: &mut Site, status: &Rollout) -> Result<()> {
     }
     judge_blame(site, order, status);
     let mut followers = Vec::new();
+    let mut deviations = Vec::new();
     for at in (0..site.dpus.len()).filter(|at| !order.followers.contains(at)) {
-        let Some(deviation) = deviation(site, at, order, status)? else {
-            followers.push(at);
-            continue;
-        };
-        let Rollout { state, stage, reached_dpus, dpus, .. } = status;
-        let name = &site.dpus[at].name;
+        match deviation(site, at, order, status)? {
+            Some(deviation) => deviations.push((at, deviation)),
+            None => followers.push(at),
+        }
+    }
+    let Rollout { state, stage, reached_dpus, dpus, .. } = status;
+    let admitted = if state == "done" { dpus.saturating_sub(*reached_dpus) } else { *reached_dpus };
+    if deviations.len() > usize::try_from(admitted)? {
         let said = format!("the status is {state} in stage {stage}, on {reached_dpus} of {dpus} DPUs");
-        let text = format!("{said}, but {name} {deviation}: {}", cause(site, at, order, status));
-        site.suspect(Check::Rollout, name, CONFIRMATION_GRACE, text);
+        for (at, deviation) in deviations {
+            let name = &site.dpus[at].name;
+            let text = format!("{said}, but {name} {deviation}: {}", cause(site, at, order, status));
+            site.suspect(Check::Rollout, name, CONFIRMATION_GRACE, text);
+        }
     }
     if let Some(order) = &mut site.world.rollouts.order {
         order.followers.extend(followers);
