@@ -196,6 +196,7 @@ impl HostRecord {
             .chain(self.findings.values().flatten().map(|finding| finding.at))
             .chain(self.observations.values().map(|seen| seen.observed_at))
             .chain(self.requests.iter().map(|request| request.at))
+            .chain(self.instance.iter().filter_map(|instance| instance.deletion_requested_at))
             .chain(self.actions.iter().flat_map(|action| [Some(action.intended_at), action.finished_at]).flatten())
     }
 }

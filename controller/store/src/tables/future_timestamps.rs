@@ -21,7 +21,8 @@ const OF_A_MACHINE: [&str; 3] = [
 ];
 
 /// Timestamps of a host, by its id.
-const OF_A_HOST: [&str; 5] = [
+const OF_A_HOST: [&str; 6] = [
+    "UPDATE instances SET deletion_requested_at = $1 WHERE deletion_requested_at = $2 AND host_id = $3",
     "UPDATE requests SET at = $1 WHERE at = $2 AND host_id = $3",
     "UPDATE actions SET intended_at = $1 WHERE intended_at = $2 AND host_id = $3",
     "UPDATE actions SET finished_at = $1 WHERE finished_at = $2 AND host_id = $3",

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::support::{Database, TestSite, acknowledgement, alert, dpu, host, new_hosts, site_network};
+use crate::support::{Database, TestSite, acknowledgement, alert, dpu, host, new_hosts, ready_site, site_network};
 use controller::{
     InstanceId, Timestamp, add_hosts,
     store::{
@@ -32,6 +32,7 @@ on_each_database! {
     a_database_locked_by_another_process_is_waited_for,
     extreme_values_come_back_as_they_were,
     times_from_a_clock_that_was_ahead_come_back_in_order,
+    a_release_from_a_clock_that_was_ahead_stays_before_what_followed_it,
 }
 
 fn to(state: &str) -> Transition {
@@ -406,4 +407,24 @@ async fn times_from_a_clock_that_was_ahead_come_back_in_order(database: &Databas
     assert!(action.finished_at <= Some(Timestamp::now()));
     let line = &tx.history(&host(1), 1).await.unwrap()[0];
     assert_eq!((line.version, line.at), (version, since));
+}
+
+async fn a_release_from_a_clock_that_was_ahead_stays_before_what_followed_it(database: &Database) {
+    let (site, vpc) = ready_site(database).await;
+    site.rent(1, &vpc).await;
+    let ahead = |hours: u64| Timestamp::now().after(Duration::from_secs(hours * 3_600));
+    let mut tx = site.store.write().await.unwrap();
+    let mut instance = tx.instances().await.unwrap().remove(0);
+    instance.deletion_requested_at = Some(ahead(1));
+    tx.store_instance(&instance, instance.config_version, instance.desired_instance_version).await.unwrap();
+    let before = tx.life(&host(1)).await.unwrap().version;
+    tx.commit_transition(&host(1), before, &to("A"), ahead(2)).await.unwrap();
+    tx.commit().await.unwrap();
+
+    let mut tx = site.store.write().await.unwrap();
+    tx.clamp_future_timestamps(&host(1)).await.unwrap();
+    let record = tx.host_record(&host(1)).await.unwrap();
+    let moved_at = Timestamp::from_micros(record.life.version.micros());
+    let released_at = record.instance.as_ref().unwrap().deletion_requested_at.unwrap();
+    assert!(released_at < moved_at && moved_at <= Timestamp::now());
 }
