@@ -62,7 +62,9 @@ impl Operations {
             && record.host.quarantine.is_none()
             && self.store.paused_since().is_none()
             && held.observed_network_version.is_some_and(|runs| runs.micros() < record.host.added_at.micros());
-        if record.host.use_admin_network && !is_taken_over {
+        // A backup can have an instance from before its hand-over. What is on the disks is then that tenant's own.
+        let serves_own_instance = record.instance.as_ref().is_some_and(|own| served == Some(own.id));
+        if record.host.use_admin_network && !is_taken_over && !serves_own_instance {
             tx.put_finding(&dpu.host, &Finding::new(rules::Host::cleaning_due, true, now)).await?;
         }
         self.store.accept_lost(&dpu.id);
