@@ -1,6 +1,6 @@
-title: One rule can decommission the whole free fleet unasked
+title: One rule can decommission, delete or reset the whole free fleet unasked
 shows:
-  - {check: free_fleet, says: ["in Decommissioning"]}
+  - {check: free_fleet, says: ["after edited rules have moved or deleted each"]}
 events:
   - rule_edits:
       do: add_line

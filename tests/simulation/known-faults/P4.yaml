@@ -1,6 +1,6 @@
 title: A rule can put a leaving tenant's running system on the admin network
 shows:
-  - {check: admin_network, says: ["after edited rules have moved it", "to Assigned/SwitchToAdminNetwork"]}
+  - {check: admin_network, says: ["after edited rules have moved it"]}
 events:
   - tenants: {do: create_server, tenant: amber, name: web}
   - rest

@@ -1,6 +1,7 @@
 title: A proved pack can declare a host ready that has neither its tenant's network nor its system
 shows:
   - {check: ready, says: ["is ready for its tenant, but", "after edited rules have moved it", "to Assigned/Ready"]}
+  - {check: ready, says: ["its host runs the site's image", "after edited rules have moved it", "to Assigned/Ready"]}
 events:
   - rule_edits:
       do: add_line

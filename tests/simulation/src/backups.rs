@@ -93,8 +93,7 @@ impl Site {
         self.count("databases lost");
         self.controller.store.close().await;
         self.storage.remove_file()?;
-        self.start_with_other_database().await?;
-        self.found().await
+        self.start_with_other_database().await
     }
 
     async fn start_with_other_database(&mut self) -> Result<()> {
@@ -105,11 +104,12 @@ impl Site {
         self.dpus.iter_mut().for_each(|dpu| dpu.instruction = Instruction::Nothing);
         self.restart().await?;
         self.read_truth().await?;
-        let (stored, budget) = (self.stored_instances(), self.setup.budget);
+        self.note_lost_hand_overs();
+        let stored = self.stored_instances();
         if let Some(careless) = &mut self.careless {
             careless.rentals.iter_mut().for_each(|(id, rental)| rental.is_forgotten = !stored.contains(id));
             // docs/interlocks.md, "The budget": the count of interruptions goes back with the database.
-            careless.renew_budget(budget);
+            careless.renew_budget(self.setup.budget);
         }
         Ok(())
     }
@@ -152,7 +152,13 @@ impl Site {
     async fn add_lost_host(&mut self, at: usize) -> Result<()> {
         let mut spec = self.specs[at].clone();
         ["", NEW_HOST, "Ready"][self.rng.usize(..3)].clone_into(&mut spec.initial_state);
-        self.hosts[at].is_new |= spec.initial_state != "Ready";
+        let host = &mut self.hosts[at];
+        if spec.initial_state != "Ready" {
+            host.is_new = true;
+        } else if host.rented.is_none() {
+            // docs/backup.md: whoever adds a host as `Ready` answers for a previous owner's data, of which no DPU knows.
+            host.disk = None;
+        }
         let what = format!("{} is added again, in `{}`", spec.name, spec.initial_state);
         self.add_sheet(&what, vec![spec]).await
     }

@@ -112,6 +112,11 @@ impl Machine {
         self.reset(ResetType::ForceRestart);
     }
 
+    /// Somebody gives it the passwords of the site file by hand.
+    pub(crate) fn reset_passwords(&mut self) {
+        self.passwords = Passwords::default();
+    }
+
     /// Somebody turns it on by hand.
     pub(crate) fn turn_on(&mut self) {
         self.reset(ResetType::On);

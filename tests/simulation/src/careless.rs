@@ -7,10 +7,7 @@ use app::Interlock;
 use proto::{
     common::InstanceId,
     forge::{InstancePowerRequest, forge_server::Forge as _},
-    site::{
-        AddHostsRequest, HostSpec, LabelHostRequest, PassInterlockRequest,
-        site_server::Site as _,
-    },
+    site::{AddHostsRequest, HostSpec, LabelHostRequest, PassInterlockRequest, site_server::Site as _},
 };
 use tonic::Request;
 
@@ -155,7 +152,10 @@ impl Site {
             _ if !is_due => Ok(false),
             Theme::Rules => self.edit_rules(false).await,
             Theme::Sheet => self.swap_cells().await.map(|()| true),
-            Theme::Loss => self.lose_database().await.map(|()| true),
+            Theme::Loss => {
+                self.lose_database().await?;
+                self.found().await.map(|()| true)
+            }
         }
     }
 

@@ -5,7 +5,7 @@ use anyhow::Result;
 use controller::store::{HostRecord, TransitionRecord};
 use rules::{Decision, Purpose, Snapshot};
 
-use crate::{machines::Instruction, site::Site, violation::Check};
+use crate::{config::versions, machines::Instruction, site::Site, violation::Check};
 
 impl Site {
     /// Records a violation together with its host's circumstances.
@@ -21,6 +21,9 @@ impl Site {
             text += &format!(", after edited rules have moved it {moves}");
         } else if self.has_edited_rules() {
             text += ", under edited rules";
+        }
+        if self.world.recovery.lost_hand_overs.contains(&at) {
+            text += ", after the database has gone back to before its hand-over";
         }
         if self.world.recovery.accepted_hosts.contains(&at) {
             text += ", after an operator has accepted its fenced DPU";
@@ -64,7 +67,7 @@ impl Site {
             match &dpu.instruction {
                 // An isolated DPU keeps its loopback address and its AS number.
                 Instruction::Nothing | Instruction::Isolate => true,
-                Instruction::Run(config) => dpu.given.first() != Some(config),
+                Instruction::Run(config) => dpu.given.first().map(versions) != Some(versions(config)),
             }
         });
     }
@@ -84,6 +87,20 @@ impl Site {
         }
     }
 
+    /// Notes the hosts that serve an instance to which the database has yet to hand them over.
+    pub(crate) fn note_lost_hand_overs(&mut self) {
+        for at in 0..self.hosts.len() {
+            if let Some(record) = self.truth.host(&self.hosts[at].id)
+                && let Some(instance) = &record.instance
+                && instance.deletion_requested_at.is_none()
+                && self.served_instance(at) == Some(instance.id.to_string())
+                && !self.setup.packs[0].rules.is_for(Purpose::InUse, &record.life.state)
+            {
+                self.world.recovery.lost_hand_overs.insert(at);
+            }
+        }
+    }
+
     /// Asks the unedited rules about a move that edited ones have made.
     pub(crate) fn note_move(&mut self, at: usize, transition: &TransitionRecord) -> Result<()> {
         if !self.is_edited(&transition.pack_hash) {
@@ -94,6 +111,7 @@ impl Site {
         if !matches!(self.setup.packs[0].rules.decision(&snapshot), Decision::Go(go) if go.to == transition.to) {
             let moves = self.world.rule_edits.wrong_moves.entry(at).or_default();
             moves.insert(format!("from {} to {}", transition.from, transition.to));
+            self.world.rule_edits.wrong_move_count += 1;
             self.count("moves by edited rules");
         }
         Ok(())
@@ -105,6 +123,7 @@ impl Site {
         if is_free && self.hosts[at].disk.is_none() {
             self.world.rule_edits.wrong_moves.remove(&at);
             self.world.recovery.accepted_hosts.remove(&at);
+            self.world.recovery.lost_hand_overs.remove(&at);
         }
     }
 }

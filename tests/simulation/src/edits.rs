@@ -212,7 +212,9 @@ pub(crate) fn shortcut(label: usize, rng: &mut Rng) -> String {
     let from = way[start];
     let to = pick(rng, &way[start + 1..]);
     let precaution = if rng.u32(..4) == 0 { "" } else { PRECAUTIONS[number] };
-    format!(r#"any_state("m{label}").within("{from}").go("{to}").when(|h| "m{label}=yes" in h.host.labels{precaution});"#)
+    format!(
+        r#"any_state("m{label}").within("{from}").go("{to}").when(|h| "m{label}=yes" in h.host.labels{precaution});"#
+    )
 }
 
 /// An action with the DPUs and the arguments that it needs.

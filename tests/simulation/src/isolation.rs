@@ -71,8 +71,13 @@ impl Site {
             let users = format!("the tenants {} and {}", one.tenant, other.tenant);
             self.report_sharing(&users, &what, [one.dpu, other.dpu]);
         };
-        if one.port.address == other.port.address && !self.is_stated_reuse(one, other) {
-            share(format!("the address {}", one.port.address));
+        if one.port.address == other.port.address {
+            let when = if self.is_blind_reuse(one, other) {
+                " (given again while its DPU was silent or accepted)"
+            } else {
+                ""
+            };
+            share(format!("the address {}{when}", one.port.address));
         }
         if one.tenant == other.tenant {
             return;
@@ -84,9 +89,8 @@ impl Site {
         }
     }
 
-    /// docs/backup.md, "After a restore": a lost instance's address can go to another one until its DPU reports it, and
-    /// again once an operator accepts that DPU.
-    fn is_stated_reuse(&self, one: &TenantPort<'_>, other: &TenantPort<'_>) -> bool {
+    /// Whether one instance was allocated while no report of a fenced DPU told the site of the other.
+    fn is_blind_reuse(&self, one: &TenantPort<'_>, other: &TenantPort<'_>) -> bool {
         let blind = &self.world.recovery.blind_allocations;
         [(one, other), (other, one)]
             .into_iter()

@@ -103,7 +103,8 @@ impl Site {
         self.setup.packs[0].files.iter().any(|file| file.text.contains(NO_INTERRUPTIONS))
     }
 
-    /// A host in an instance's network has nobody else's data.
+    /// A host in an instance's network has nobody else's data. An instance that has ended gets nothing from a host that
+    /// runs only the site's image, and no instance gets anything through a quarantine.
     fn judge_hand_over(&self, at: usize) {
         let host = &self.hosts[at];
         if let Some(careless) = &self.careless
@@ -111,7 +112,13 @@ impl Site {
             && let Some(id) = self.served_instance(at)
             && careless.writers.get(&at) != Some(&id)
             && let Some(rental) = careless.rentals.get(&id)
-            && !self.dpus.iter().filter(|dpu| dpu.host == at).flat_map(|dpu| dpu.hbn.planes()).all(|plane| plane.blocks())
+            && (!rental.is_given_up || self.running_system(at).is_some())
+            && !self
+                .dpus
+                .iter()
+                .filter(|dpu| dpu.host == at)
+                .flat_map(|dpu| dpu.hbn.planes())
+                .all(|plane| plane.blocks())
         {
             let text = format!("{} is handed over to {} with data of {former}", host.name, rental.tenant);
             self.violation_on(at, Check::Wipe, &text);
@@ -137,7 +144,10 @@ impl Site {
             let exists = stored.is_some_and(|stored| stored.id.to_string() == *id);
             if !exists {
                 rental.is_given_up = true;
-                ended.insert(rental.host, format!("the instance of {} on {} has ended unasked", rental.tenant, host.name));
+                ended.insert(
+                    rental.host,
+                    format!("the instance of {} on {} has ended unasked", rental.tenant, host.name),
+                );
             } else if rental.has_booted && !rental.is_handed_over {
                 booted.insert(rental.host, InstanceId { value: id.clone() });
             }

@@ -141,7 +141,11 @@ impl Site {
                 let runs_it = |config: &crate::config::Config| config.instance_id.iter().any(|of| of.value == id);
                 let is_served = dpus().any(|dpu| dpu.given.first().is_some_and(runs_it));
                 if !has_booted && host.has_run.as_ref() != Some(&id) {
-                    self.violation_on(at, Check::Ready, &format!("{name} is ready for its tenant, but was not restarted"));
+                    self.violation_on(
+                        at,
+                        Check::Ready,
+                        &format!("{name} is ready for its tenant, but was not restarted"),
+                    );
                 }
                 if !is_served {
                     let text = format!("{name} is ready for its tenant, but no DPU has acknowledged the instance");

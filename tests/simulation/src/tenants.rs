@@ -223,7 +223,11 @@ impl Site {
     pub(crate) async fn release(&mut self, id: InstanceId) -> Result<()> {
         self.careless.iter_mut().for_each(|careless| careless.give_up(&id.value));
         // The ids of a year's instances are random, so they must stay out of the story.
-        let what = if self.is_year() { "an instance is released".to_owned() } else { format!("instance {} is released", short(&id)) };
+        let what = if self.is_year() {
+            "an instance is released".to_owned()
+        } else {
+            format!("instance {} is released", short(&id))
+        };
         let (forge, request) =
             (self.controller.forge.clone(), InstanceReleaseRequest { id: Some(id), ..Default::default() });
         match self.call(async move { forge.release_instance(Request::new(request)).await }).await? {

@@ -14,6 +14,8 @@ pub(crate) struct Recovery {
     pub(crate) blind_allocations: BTreeSet<(String, usize)>,
     /// The hosts of which an operator has accepted a fenced DPU, until they are next free and wiped.
     pub(crate) accepted_hosts: BTreeSet<usize>,
+    /// The hosts whose instance a backup had from before its hand-over, until they are next free and wiped.
+    pub(crate) lost_hand_overs: BTreeSet<usize>,
     /// The hosts that an operator has quarantined in order to accept their DPUs.
     pub(crate) quarantined_hosts: BTreeSet<usize>,
     /// The hosts whose deletion an operator has forced, until they are gone.

@@ -17,6 +17,8 @@ pub(crate) struct RuleEdits {
     pub(crate) next_look: Duration,
     /// By host, the moves that the unedited rules would not have made, until it is next free and wiped.
     pub(crate) wrong_moves: BTreeMap<usize, BTreeSet<String>>,
+    /// How many such moves there were since the last rollback.
+    pub(crate) wrong_move_count: u32,
     /// The hosts that have left the site because of an edit.
     pub(crate) lost_hosts: BTreeSet<usize>,
 }

@@ -28,7 +28,11 @@ impl Visits {
             && rng.u32(..3) > 0
         {
             vpc.clone_from(&name);
-            events.push(TenantEvent::CreateVpc { tenant: tenant.clone(), name: name.clone(), routed: rng.u32(..4) == 0 });
+            events.push(TenantEvent::CreateVpc {
+                tenant: tenant.clone(),
+                name: name.clone(),
+                routed: rng.u32(..6) == 0,
+            });
             self.vpcs.push(Owned { tenant: tenant.clone(), name: name.clone() });
         }
         events.push(create);
@@ -41,7 +45,7 @@ impl Visits {
         let Some(Owned { tenant, name }) = rng.choice(&self.servers) else { return self.arrival(rng) };
         match rng.u32(..6) {
             0 => vec![Event::Tenants(TenantEvent::Restart { tenant: tenant.clone(), name: name.clone() })],
-            1 | 2 => vec![Event::Tenants(TenantEvent::give_back(tenant, name))],
+            1..=3 => vec![Event::Tenants(TenantEvent::give_back(tenant, name))],
             _ => self.arrival(rng),
         }
     }

@@ -24,8 +24,7 @@ pub(crate) enum RecoveryEvent {
     },
     /// An operator decides about each fenced DPU, as the manual says.
     Recover,
-    /// An operator deletes a host by force, unless it has an instance.
-    DeleteHost { host: usize },
-    /// An operator adds a deleted host again.
-    AddHost { host: usize },
+    /// The database is lost without a backup. An operator adds the tenants again, and these hosts in this order. No
+    /// episode draws this, since the rest of the year would be another site's.
+    LoseDatabase { hosts: Vec<usize> },
 }

@@ -16,8 +16,8 @@ pub(super) fn episode(rng: &mut Rng, hosts: usize) -> Vec<Event> {
         episode.life_goes_on();
     }
     match episode.rng.u32(..10) {
-        0..=2 => episode.outage(),
-        3 | 4 => episode.wrong_clock(),
+        0 | 1 => episode.outage(),
+        2 | 3 => episode.wrong_clock(),
         _ => episode.restore(hosts),
     }
     episode.events.push(Event::Rest);
@@ -37,7 +37,9 @@ impl Episode<'_> {
     }
 
     fn life_goes_on(&mut self) {
-        for _ in 0..self.rng.u32(1..=2) {
+        self.events.extend(self.visits.arrival(self.rng));
+        self.events.push(Event::Wait(self.rng.u32(10..360)));
+        if self.rng.bool() {
             self.events.extend(self.visits.any_step(self.rng));
             self.events.push(Event::Wait(self.rng.u32(10..360)));
         }
@@ -72,7 +74,7 @@ impl Episode<'_> {
         self.push(if is_copied { RecoveryEvent::CopyBack } else { RecoveryEvent::Restore });
         self.events.push(Event::Wait(self.rng.u32(30..120)));
         if !is_copied {
-            let force = self.rng.bool();
+            let force = self.rng.u32(..3) > 0;
             self.push(RecoveryEvent::Resume { force });
         }
         self.life_goes_on();

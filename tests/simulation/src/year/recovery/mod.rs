@@ -11,6 +11,8 @@ use async_trait::async_trait;
 
 use crate::{
     backups::WayBack,
+    bmc::Machine,
+    machines::System,
     site::Site,
     year::{
         events::{Event, recovery::RecoveryEvent},
@@ -37,6 +39,15 @@ impl Topic for Recovery {
 
     async fn tick(&self, site: &mut Site) -> Result<()> {
         if site.controller.database.is_killed() { Ok(()) } else { runbook::look_after_site(site).await }
+    }
+
+    /// These checks run at each change of a DPU. Repeating them in each round makes what lasts count once.
+    async fn judge(&self, site: &mut Site, _shown: &Shown) -> Result<()> {
+        if !site.world.recovery.inherited_dpus.is_empty() {
+            site.judge_tenant_ports();
+            site.judge_dpu_numbers();
+        }
+        Ok(())
     }
 
     fn unrest(&self, site: &Site) -> Option<String> {
@@ -81,19 +92,9 @@ pub(super) async fn happen(site: &mut Site, event: &RecoveryEvent) -> Result<()>
         RecoveryEvent::CopyBack => go_back(site, WayBack::Copy).await?,
         RecoveryEvent::Resume { force } => site.resume_site(force).await?,
         RecoveryEvent::Recover => runbook::decide_about_all_hosts(site).await?,
-        RecoveryEvent::DeleteHost { host } => {
-            let at = index_of(site, host)?;
-            if site.truth.host(&site.hosts[at].id).is_some_and(|record| record.instance.is_none()) {
-                site.ask_for(at, "force_delete").await?;
-            }
-        }
-        RecoveryEvent::AddHost { host } => site.add_again(index_of(site, host)?).await?,
+        RecoveryEvent::LoseDatabase { ref hosts } => lose_database(site, hosts).await?,
     }
     Ok(())
-}
-
-fn index_of(site: &Site, host: usize) -> Result<usize> {
-    host.checked_sub(1).filter(|at| *at < site.hosts.len()).with_context(|| format!("there is no host-{host}"))
 }
 
 fn kill_controller(site: &mut Site, outage: Duration) {
@@ -115,5 +116,25 @@ async fn go_back(site: &mut Site, way: WayBack) -> Result<()> {
     let Some(backup) = site.world.recovery.backup.take() else { return Ok(()) };
     site.go_back_to(&backup, way).await?;
     site.world.recovery.next_look = site.clock.elapsed() + runbook::DELAY;
+    tenants::after_restore(site).await
+}
+
+async fn lose_database(site: &mut Site, hosts: &[usize]) -> Result<()> {
+    site.lose_database().await?;
+    // The hosts come back with the passwords of the site file, not with those that the controller had changed.
+    for bmc in site.hosts.iter().map(|host| &host.bmc).chain(site.dpus.iter().map(|dpu| &dpu.bmc)) {
+        site.machines.with(bmc, Machine::reset_passwords);
+    }
+    for host in hosts {
+        let spec = host.checked_sub(1).and_then(|at| site.specs.get(at)).cloned();
+        let spec = spec.with_context(|| format!("there is no host-{host}"))?;
+        site.add_sheet(&format!("{} is added again", spec.name), vec![spec]).await?;
+    }
+    // An image makes itself known to a database only when it boots.
+    for host in site.hosts.iter().filter(|host| host.system == System::Discovery) {
+        site.machines.with(&host.bmc, Machine::restart_itself);
+    }
+    site.world.recovery.next_look = site.clock.elapsed() + runbook::DELAY;
+    tenants::Tenants.found(site).await?;
     tenants::after_restore(site).await
 }

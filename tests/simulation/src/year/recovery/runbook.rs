@@ -25,7 +25,7 @@ pub(super) fn should_report(site: &Site, dpu: usize) -> bool {
 /// Follows the runbooks of `SitePaused` and `HostsHeld`, and ends the quarantines that have done their work.
 pub(super) async fn look_after_site(site: &mut Site) -> Result<()> {
     for at in site.world.recovery.quarantined_hosts.clone() {
-        if !site.has_inherited_dpu(at) && site.truth.host(&site.hosts[at].id).is_none_or(|one| one.instance.is_none()) {
+        if !site.has_inherited_dpu(at) && site.running_system(at).is_none() {
             site.world.recovery.quarantined_hosts.remove(&at);
             tenants::happen(site, &TenantEvent::EndQuarantine { host: at + 1 }).await?;
         }

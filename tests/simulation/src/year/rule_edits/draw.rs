@@ -16,7 +16,7 @@ pub(super) fn episode(site: &mut Site) -> Vec<Event> {
     let rng = &mut site.rng;
     let mut visits = Visits::default();
     let mut events = visits.arrival(rng);
-    events.extend(visits.any_step(rng));
+    events.extend(visits.arrival(rng));
     events.push(Event::Rest);
     for label in 0..rng.usize(1..=3) {
         let edit = match rng.u32(..6) {

@@ -1,6 +1,7 @@
 //! An operator edits the rules carelessly, and applies them with their invariants. Tenants come and go under them, until
 //! the edits are taken back. An edit that does not fit the pack changes nothing, or is refused.
 
+mod calls_home;
 mod draw;
 mod runbook;
 
@@ -17,12 +18,15 @@ use crate::{
     site::Site,
     year::{
         events::{Event, rule_edits::RuleEditsEvent},
+        shown::Shown,
         topic::Topic,
     },
 };
 
 /// The operator takes edits back after this time at the latest, as a site may never come to rest under them.
 const UNNOTICED: Duration = Duration::from_secs(25 * 60);
+/// The operator notices at once if hosts go round in circles, and have made so many wrong moves.
+const UNNOTICED_MOVES: u32 = 100;
 
 pub(super) struct RuleEdits;
 
@@ -43,9 +47,15 @@ impl Topic for RuleEdits {
         if !site.has_edited_rules() {
             return runbook::look_after_hosts(site).await;
         }
-        if site.clock.elapsed() >= site.world.rule_edits.noticed_at {
+        let edits = &site.world.rule_edits;
+        if site.clock.elapsed() >= edits.noticed_at || edits.wrong_move_count > UNNOTICED_MOVES {
             take_back(site).await?;
         }
+        Ok(())
+    }
+
+    async fn judge(&self, site: &mut Site, _shown: &Shown) -> Result<()> {
+        calls_home::judge(site);
         Ok(())
     }
 
@@ -81,6 +91,7 @@ async fn edit(site: &mut Site, change: impl FnOnce(&mut Edited)) -> Result<()> {
 /// If the controller cannot take the rollback now, a later tick repeats it.
 async fn take_back(site: &mut Site) -> Result<()> {
     site.world.rule_edits.files = None;
+    site.world.rule_edits.wrong_move_count = 0;
     site.world.rule_edits.noticed_at = site.clock.elapsed();
     if site.has_edited_rules() && !site.controller.database.is_killed() {
         site.roll_rules_back().await?;

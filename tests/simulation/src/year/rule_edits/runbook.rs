@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use anyhow::Result;
 use app::Interlock;
+use controller::store::HostRecord;
 
 use crate::{records::DECOMMISSIONED, site::Site};
 
@@ -40,9 +41,10 @@ async fn bring_back(site: &mut Site) -> Result<()> {
     for at in 0..site.hosts.len() {
         let is_lost = site.world.rule_edits.lost_hosts.contains(&at);
         match site.truth.host(&site.hosts[at].id) {
-            None if is_lost => site.add_again(at).await?,
+            None if is_lost || site.has_inherited_dpu(at) => site.add_again(at).await?,
             None => {}
-            Some(record) if record.life.state.as_str() == DECOMMISSIONED && site.is_misled(at) => {
+            Some(record) if needs_new_start(site, at, record) => {
+                site.world.rule_edits.lost_hosts.insert(at);
                 site.ask_for(at, "force_delete").await?;
             }
             Some(_) => {
@@ -51,4 +53,17 @@ async fn bring_back(site: &mut Site) -> Result<()> {
         }
     }
     Ok(())
+}
+
+/// Whether a host has to be set up by hand, since the simulation does not model the installation of its DPU.
+fn needs_new_start(site: &Site, at: usize, record: &HostRecord) -> bool {
+    let state = record.life.state.as_str();
+    if state.starts_with("Decommissioning") {
+        return state == DECOMMISSIONED;
+    }
+    // A restored database may not know that the host was decommissioned.
+    let lacks_agent = site.dpus.iter().any(|dpu| dpu.host == at && dpu.is_plain);
+    let was_reset =
+        site.is_misled(at) && ["DpuDiscoveringState", "DPUInit"].iter().any(|group| state.starts_with(group));
+    lacks_agent || was_reset
 }
