@@ -36,6 +36,7 @@ pub(super) fn judge(site: &Site, at: usize, host: &ShownHost) {
         let name = &host.summary.name;
         let why = hardware.service.last_obstacle;
         let text = format!("no alert says that the {unread} of {name} has not been read for half an hour{why}");
+        let text = text + site.circumstances(at).as_str();
         site.suspect(Check::Watched, name, GRACE, text);
     });
 }
