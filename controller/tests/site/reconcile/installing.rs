@@ -411,6 +411,25 @@ async fn an_image_that_cannot_be_installed_is_refused() {
 }
 
 #[tokio::test]
+async fn a_reinstallation_behind_a_silent_dpu_asks_for_a_start_and_not_for_an_upgrade() {
+    let database = Database::sqlite();
+    let site = ManagedSite::ready(&database).await;
+    let instance_id = site.allocate(request_for(&site, script()).await).await.unwrap().id;
+    site.put_in_use().await;
+    site.report(acknowledgement(&dpu(1, 0), &site.config(&dpu(1, 0)).await.unwrap())).await.unwrap();
+    let mut seen = *site.record(1).await.observations.remove(&dpu(1, 0)).unwrap();
+    seen.observed_at = Timestamp::now().before(std::time::Duration::from_secs(600));
+    site.write(async |tx| tx.put_observation(&seen).await.unwrap()).await;
+    let site = site.reopen().await.with_boot_service();
+
+    let request = forge::InstancePowerRequest { instance_id, boot_with_custom_ipxe: true, ..Default::default() };
+    let refusal = site.forge.invoke_instance_power(Request::new(request.clone())).await.unwrap_err();
+    assert!(refusal.message().ends_with("if the server is off, start it first"), "{refusal}");
+    confirm(&site, 1).await;
+    site.forge.invoke_instance_power(Request::new(request)).await.unwrap();
+}
+
+#[tokio::test]
 async fn a_new_boot_service_leaves_running_instances_alone() {
     let database = Database::sqlite();
     let site = ManagedSite::ready(&database).await;

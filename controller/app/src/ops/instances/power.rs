@@ -10,6 +10,7 @@ use types::Timestamp;
 
 use super::{lookup::known_instance, tenant_view::unapproved_updates};
 use crate::{
+    facts,
     interlocks::Unreadable,
     ops::{
         caller::{Caller, Permission},
@@ -17,6 +18,7 @@ use crate::{
         error::{OpError, invalid},
         fields::{instance_id, machine_id},
     },
+    status::dpu_health::silent_dpus,
 };
 
 impl Operations {
@@ -82,6 +84,13 @@ impl Operations {
     /// Completes a request `custom_ipxe`: it is for the boot service if that installs the host's instance.
     pub(in crate::ops) fn reinstallation(&self, record: &HostRecord, mut request: Request) -> Result<Request, OpError> {
         if let Some(instance) = record.instance.as_ref().filter(|instance| self.installs(instance)) {
+            // An alert replaces the report of a silent agent, so nobody knows whether that agent relays.
+            let is_silent = silent_dpus(record, &self.queries.rules().of(record), request.at) > 0;
+            if is_silent && !facts::agent_relays_boots(record) {
+                let why = "the host's DPU does not relay boot requests while it is silent: if the server is off, \
+                           start it first";
+                return Err(OpError::FailedPrecondition(why.to_owned()));
+            }
             self.check_installable(record, instance)?;
             request.arguments.insert(Request::FOR_BOOT_SERVICE.to_owned(), "true".to_owned());
         }
