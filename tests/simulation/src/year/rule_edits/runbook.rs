@@ -6,7 +6,7 @@ use anyhow::Result;
 use app::Interlock;
 use controller::store::HostRecord;
 
-use crate::{records::DECOMMISSIONED, site::Site};
+use crate::site::Site;
 
 const INTERVAL: Duration = Duration::from_secs(60);
 
@@ -26,6 +26,11 @@ async fn end_holds(site: &mut Site) -> Result<()> {
     for at in Vec::from_iter(site.holds.keys().copied()) {
         let record = site.truth.host(&site.hosts[at].id);
         if record.is_some_and(|record| record.life.outcome.reason.contains("interlock return")) {
+            if record.is_some_and(|record| {
+                site.setup.packs[0].rules.is_for(rules::Purpose::Decommissioning, &record.life.state)
+            }) {
+                site.world.rule_edits.half_decommissioned.insert(at);
+            }
             site.return_to_tenant(at).await?;
             has_returned = true;
         }
@@ -43,8 +48,12 @@ async fn bring_back(site: &mut Site) -> Result<()> {
         match site.truth.host(&site.hosts[at].id) {
             None if is_lost || site.has_inherited_dpu(at) => site.add_again(at).await?,
             None => {}
+            Some(record) if needs_new_start(site, at, record) && has_tenant(site, at) => {
+                site.return_to_tenant(at).await?
+            }
             Some(record) if needs_new_start(site, at, record) => {
                 site.world.rule_edits.lost_hosts.insert(at);
+                site.world.rule_edits.half_decommissioned.remove(&at);
                 site.ask_for(at, "force_delete").await?;
             }
             Some(_) => {
@@ -55,15 +64,20 @@ async fn bring_back(site: &mut Site) -> Result<()> {
     Ok(())
 }
 
-/// Whether a host has to be set up by hand, since the simulation does not model the installation of its DPU.
+fn has_tenant(site: &Site, at: usize) -> bool {
+    site.world.tenants.on_host(at).is_some()
+}
+
+/// Whether a host has to be set up by hand and added anew. The simulation does not model the installation of a DPU.
 fn needs_new_start(site: &Site, at: usize, record: &HostRecord) -> bool {
     let state = record.life.state.as_str();
-    if state.starts_with("Decommissioning") {
-        return state == DECOMMISSIONED;
+    if site.setup.packs[0].rules.is_for(rules::Purpose::Decommissioning, &record.life.state) {
+        return site.is_decommissioned(record);
     }
     // A restored database may not know that the host was decommissioned.
     let lacks_agent = site.dpus.iter().any(|dpu| dpu.host == at && dpu.is_plain);
     let was_reset =
         site.is_misled(at) && ["DpuDiscoveringState", "DPUInit"].iter().any(|group| state.starts_with(group));
-    lacks_agent || was_reset
+    let is_left_unwatched = record.instance.is_none() && site.world.rule_edits.half_decommissioned.contains(&at);
+    lacks_agent || was_reset || is_left_unwatched
 }
