@@ -23,6 +23,11 @@ pub trait Hosts {
 
     /// The longest time since a DPU of the host has reported; `None` if that says nothing about its timer.
     fn silence(&self, host: &MachineId) -> Option<Duration>;
+
+    /// Whether the host was last changed by a clock that has been set back since, so that its timer is wrong.
+    fn is_ahead(&self, _host: &MachineId) -> bool {
+        false
+    }
 }
 
 /// The identity of a cached record, which each change replaces.
@@ -54,5 +59,10 @@ impl Hosts for Store {
         }
         let (oldest, now) = (site.oldest_report(host)?, Timestamp::now());
         (oldest <= now).then(|| now.since(oldest))
+    }
+
+    fn is_ahead(&self, host: &MachineId) -> bool {
+        let record = self.cached_now().and_then(|site| site.host(host));
+        record.is_some_and(|record| record.is_ahead(Timestamp::now()))
     }
 }

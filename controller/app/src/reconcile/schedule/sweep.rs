@@ -39,7 +39,7 @@ impl<H: Hosts> Sweep<H> {
         self.number += 1;
         batch.retain(|host| {
             self.evaluated.get(host).is_none_or(|(number, version)| {
-                *version != hosts.version(host) || self.number - number > MAX_IDLE_SWEEPS
+                *version != hosts.version(host) || self.number - number > MAX_IDLE_SWEEPS || hosts.is_ahead(host)
             })
         });
         // Every host needs one evaluation for its timers. Not at once: after an outage, its DPUs would count as silent.
