@@ -218,6 +218,7 @@ impl Site {
         }
         let is_due = self.is_renewal_due().await;
         let is_inherited = self.is_inherited(at);
+        let mut has_unversioned_rules = false;
         let dpu = &mut self.dpus[at];
         match &answer {
             Ok(response) => {
@@ -227,7 +228,7 @@ impl Site {
                 if !is_same && dpu.given.last().is_none_or(|last| **last != *response.get_ref()) {
                     ensure!(!expects_no_change, "{} gets a changed configuration without a notification", dpu.name);
                     let config = Arc::new(response.get_ref().clone());
-                    self.given.check(&dpu.id, &config, is_due)?;
+                    has_unversioned_rules = self.given.check(&dpu.id, &config, is_due)?;
                     dpu.given.push(config);
                     dpu.has_update = true;
                 }
@@ -248,6 +249,11 @@ impl Site {
                 ensure!(is_right, "{name} is unknown to the site, which does not let it cut its host off");
                 self.refused("the configuration", status)?;
             }
+        }
+        if has_unversioned_rules {
+            let name = &self.dpus[at].name;
+            let text = format!("the group on {name} opens or closes for the site's services without a new version");
+            self.violation(Check::Applied, &text, &text);
         }
         match &answer {
             Ok(response) => {

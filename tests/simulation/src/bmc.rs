@@ -8,13 +8,17 @@ use std::{
 
 use async_trait::async_trait;
 use bmc::{
-    Access, BmcClient, BmcError, BmcSettings, Class, FirmwareImage, ImageSource, InstalledFirmware, Lockdown, Model, Nameplate,
-    PowerState, ResetType, SecureBoot, System, Task, TaskState,
+    Access, BmcClient, BmcError, BmcSettings, Class, FirmwareImage, ImageSource, InstalledFirmware, Lockdown, Model,
+    Nameplate, PowerState, ResetType, SecureBoot, System, Task, TaskState,
 };
 use serde::{Deserialize, Serialize};
 use types::Timestamp;
 
-use crate::{clock::now, database::Database, world::firmware::{Board, Component, Passwords}};
+use crate::{
+    clock::now,
+    database::Database,
+    world::firmware::{Board, Component, Passwords},
+};
 
 /// How a BMC behaves.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
@@ -244,9 +248,12 @@ impl Bmcs {
         self.machines.with(&access.url, |machine| match machine.mood() {
             _ if !machine.listens_at(&access.url) => Err(silent()),
             Mood::Hangs => Err(BmcError::Late { bmc: bmc.clone(), doing, seconds: 30 }),
-            Mood::Fine | Mood::Forgetful | Mood::Late if !machine.accepts(access) => {
-                Err(BmcError::Unauthorized { bmc: bmc.clone(), doing, message: "wrong password".to_owned(), next: now() })
-            }
+            Mood::Fine | Mood::Forgetful | Mood::Late if !machine.accepts(access) => Err(BmcError::Unauthorized {
+                bmc: bmc.clone(),
+                doing,
+                message: "wrong password".to_owned(),
+                next: now(),
+            }),
             Mood::Fine | Mood::Forgetful => Ok(act(machine)),
             Mood::Silent => Err(silent()),
             Mood::Late => {

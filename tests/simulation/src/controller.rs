@@ -6,10 +6,7 @@ use anyhow::{Context as _, Result};
 use app::{
     Scheduler, Site,
     boot::{BootService, GrpcServer},
-    drivers::{Driver, SiteDrivers, read_catalogue},
-    explore::Explorer,
-    updates::UpdateWatch,
-    sensors::SensorWatch,
+    drivers::{Driver, read_catalogue},
 };
 use controller::{
     ActiveRules, ForgeService, Notifier, OthersFulfil, Reconciler, RulePacks, RuleSettings, SiteService,
@@ -23,9 +20,9 @@ use crate::{
     known_faults::KnownFaults,
     pace::Pace,
     packs::Pack,
-    sensor_bmcs,
     storage::Storage,
     world::World,
+    year_drivers,
     year_files::YearFiles,
 };
 
@@ -100,13 +97,6 @@ fn boot_service() -> Result<Arc<BootService>> {
     Ok(Arc::new(BootService::new(&serde_json::from_value(settings)?, server)?))
 }
 
-/// Takes the driver that reloads the catalogue of firmware from the daemon's list. The list's explorer never runs.
-fn catalogue_reload(site: &Site, year: &YearFiles, reconciler: &Reconciler) -> Result<Box<dyn Driver>> {
-    let explorer = Explorer::new(site, bmc::Redfish::new(&bmc::RedfishSettings::default())?.only_reaching([]));
-    let drivers = SiteDrivers::new(site, &year.config, reconciler, &explorer).into_list();
-    drivers.into_iter().find(|driver| driver.name() == "firmware").context("the year has a catalogue of firmware")
-}
-
 impl Controller {
     /// Starts on a database, as after a crash if there is one already.
     pub(crate) async fn start(
@@ -161,16 +151,10 @@ impl Controller {
             reconciler.listening_since(types::Timestamp::now());
         }
         let scheduler = reconciler.scheduler(types::steady_now());
-        let mut drivers: Vec<Box<dyn Driver>> = Vec::new();
-        if let Some(year) = &setup.year {
-            // DRIVERS
-            let sensors = SensorWatch::new(&site, sensor_bmcs::reader(machines, &world.hardware)?, year.config.sensors);
-            drivers.push(Box::new(sensors.one_by_one()));
-            drivers.push(Box::new(app::drivers::Infiniband::of(&site).context("the year has InfiniBand")?));
-            drivers.push(catalogue_reload(&site, year, &reconciler)?);
-            let updates = UpdateWatch::new(&site, bmcs, reconciler.firmware(), year.config.firmware_updates.clone());
-            drivers.push(Box::new(updates.one_by_one()));
-        }
+        let drivers = match &setup.year {
+            Some(year) => year_drivers::of_site(&site, &year.config, &reconciler, bmcs, world)?,
+            None => Vec::new(),
+        };
         Ok(Self { site, store, forge, notifier, operators, reconciler, packs, rules, scheduler, database, drivers })
     }
 }

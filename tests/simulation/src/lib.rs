@@ -1,4 +1,6 @@
-//! A whole site in one process, one thread and simulated time, which searches for a way to break the safety rules.
+//! A whole site in one process, one thread and simulated time. A [`Plan`] searches for an order of small faults that
+//! breaks the safety rules. A [`YearPlan`] lives through routine operations, and compares the product's word with the
+//! machines.
 //!
 //! The agents, the steps of hosts' images and the controller's core are the real ones. NVUE, DHCP, hosts, BMCs, tenants
 //! and operators are models.
@@ -7,20 +9,27 @@
 //! runs a command, so that a seed always tells the same story.
 //!
 //! ```text
+//! year                                        episodes and scripts, their topics, and the year's judge
 //! search                                      runs plans, and shortens those that break a rule
 //! steps, faults, moments, settle              who acts next, what fails, and the end without faults
-//! agents, boots, images, installer, tenants   what each of them does
-//! notifications                               what tells agents to poll at once
+//! agents, upgrades, notifications             what DPUs' agents do, and what tells them to poll at once
+//! boots, measured_boot, images, installer     what hosts do
+//! tenants                                     what tenants do in a search
 //! scheduling                                  the event loop of the real scheduler
 //! operators, racks, rule_swaps, canaries      what operators do to networks, machines and rules
 //! rollouts                                    how they change the site's settings
-//! careless, edits, backups                    what a careless operator does
-//! safety, records, holds, logs                what must hold at any time
+//! careless, edits, edited_packs, backups      what a careless operator does
+//! isolation, safety, records, holds, logs     what must hold at any time
 //! judge, carelessness                         what must hold whatever a careless operator does
+//! verdicts, circumstances, suspicions         how a check reports, and how long the product has to notice
+//! violation, known_faults                     the checks, and the faults that are not mended yet
 //! site                                        the machines, the controller, the order of everything
-//! controller, process                         the real controller, a real agent
-//! machines, hbn, plane, bmc, config, packs    the models
-//! truth, database, storage, clock, trace      what it stands on
+//! controller, year_drivers, process           the real controller, a real agent
+//! site_file, year_files, packs, pace          what they start with
+//! world, sensor_bmcs                          the models that a year adds
+//! machines, hbn, plane, packets, bmc, config  the other models
+//! truth, database, storage                    the controller's database
+//! clock, trace, own_thread                    what it stands on
 //! ```
 
 mod agents;
@@ -79,6 +88,7 @@ mod verdicts;
 mod violation;
 mod world;
 mod year;
+mod year_drivers;
 mod year_files;
 
 pub use search::{Outcome, Plan};

@@ -3,6 +3,7 @@
 use anyhow::{Result, ensure};
 use controller::store::{ActionStatus, HostRecord, TransitionRecord};
 use proto::ConfigVersion;
+use rules::{Purpose, StateKind};
 
 use crate::{site::Site, truth::Truth, violation::Check};
 
@@ -129,13 +130,20 @@ impl Site {
         Ok(history.into_iter().take(moves as usize).collect())
     }
 
+    pub(crate) fn is_decommissioned(&self, record: &HostRecord) -> bool {
+        let rules = &self.setup.packs[0].rules;
+        let state = &record.life.state;
+        rules.is_for(Purpose::Decommissioning, state) && rules.state_kind(state) == Some(StateKind::Terminal)
+    }
+
     /// A host is what its new state says.
     fn check_arrival(&mut self, at: usize, record: &HostRecord, boots: u32) -> Result<()> {
         self.count("transitions");
         let (host, name) = (&self.hosts[at], &record.host.name);
         let dpus = || self.dpus.iter().filter(|dpu| record.dpus.iter().any(|known| known.id == dpu.id));
-        match (record.life.state.as_str(), &record.instance) {
-            ("Assigned/Ready", Some(instance)) if instance.deletion_requested_at.is_none() => {
+        let is_in_use = self.setup.packs[0].rules.is_for(Purpose::InUse, &record.life.state);
+        match &record.instance {
+            Some(instance) if is_in_use && instance.deletion_requested_at.is_none() => {
                 let has_booted = host.rented.as_ref().is_some_and(|(_, before)| boots > *before);
                 let id = instance.id.to_string();
                 let runs_it = |config: &crate::config::Config| config.instance_id.iter().any(|of| of.value == id);
@@ -153,7 +161,7 @@ impl Site {
                 }
                 self.count("instances ready");
             }
-            (DECOMMISSIONED, _) => {
+            _ if self.is_decommissioned(record) => {
                 self.judge_departure(at, "decommissioned");
                 for bmc in dpus().map(|dpu| &dpu.bmc).chain([&host.bmc]) {
                     let machine = self.machines.with(bmc, |machine| machine.clone());

@@ -4,7 +4,10 @@ use std::{collections::BTreeMap, sync::Arc};
 
 use anyhow::{Result, ensure};
 use controller::store::{Address, HostRecord, Store, Vpc};
-use proto::{ConfigVersion, MachineId};
+use proto::{
+    ConfigVersion, MachineId,
+    forge::{ManagedHostNetworkConfigResponse, ResolvedNetworkSecurityGroupRule},
+};
 
 use crate::config::Config;
 use prost::Message as _;
@@ -69,11 +72,21 @@ struct Last {
     /// Instance and version of its network.
     instance: Option<(String, ConfigVersion)>,
     content: Vec<u8>,
+    service_rules: usize,
+}
+
+/// Removes the rules by which groups let the site's image reach the site's services. Returns their number.
+fn take_service_rules(config: &mut ManagedHostNetworkConfigResponse) -> usize {
+    let id = |rule: &ResolvedNetworkSecurityGroupRule| rule.rule.as_ref()?.id.clone();
+    let services: Vec<_> = config.walls.iter().flat_map(|walls| &walls.services).map(id).collect();
+    let groups = config.tenant_interfaces.iter_mut().filter_map(|port| port.network_security_group.as_mut());
+    groups.map(|group| group.rules.extract_if(.., |rule| services.contains(&id(rule))).count()).sum()
 }
 
 impl Given {
-    /// Versions rise, and the same versions mean the same unless an instance's next one `is_due`.
-    pub(crate) fn check(&mut self, dpu: &MachineId, config: &Config, is_due: bool) -> Result<()> {
+    /// Versions rise, and the same versions mean the same unless an instance's next one `is_due`. Returns true if they
+    /// differ only in whether a group passes the site's services, which the caller reports as a violation of its own.
+    pub(crate) fn check(&mut self, dpu: &MachineId, config: &Config, is_due: bool) -> Result<bool> {
         let instance = match &config.instance_id {
             Some(id) => Some((id.value.clone(), config.instance_network_config_version.parse()?)),
             None => None,
@@ -81,12 +94,14 @@ impl Given {
         let mut bare = (**config).clone();
         // Does not change what a DPU forwards.
         bare.instance = None;
-        // A group's own version stands for its rules. The site adds others while its image runs (docs/isolation.md).
-        for group in bare.tenant_interfaces.iter_mut().filter_map(|port| port.network_security_group.as_mut()) {
-            group.rules.clear();
-        }
-        let next =
-            Last { network: config.managed_host_config_version.parse()?, instance, content: bare.encode_to_vec() };
+        let service_rules = take_service_rules(&mut bare);
+        let mut opens_or_closes = false;
+        let next = Last {
+            network: config.managed_host_config_version.parse()?,
+            instance,
+            content: bare.encode_to_vec(),
+            service_rules,
+        };
         if let Some(last) = self.0.get(dpu) {
             let older = |next: ConfigVersion, last: ConfigVersion| next != last && next.number() <= last.number();
             ensure!(!older(next.network, last.network), "{dpu} got {} after {}", next.network, last.network);
@@ -100,8 +115,9 @@ impl Given {
                 next.network,
                 next.instance
             );
+            opens_or_closes = same && !is_due && next.service_rules != last.service_rules;
         }
         self.0.insert(dpu.clone(), next);
-        Ok(())
+        Ok(opens_or_closes)
     }
 }

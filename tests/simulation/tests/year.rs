@@ -44,7 +44,7 @@ fn an_own_pack_that_offers_leaking_hosts_is_found_out() {
     fs::write(&script, "events: [hardware: {do: leak, host: 1}, wait: 300]").unwrap();
     let mut plan = YearPlan::new(1, Course::Script(script));
     plan.rules = Some(pack);
-    assert_eq!(plan.live().unwrap().failures, ["`shows` does not list offer: host-1 is on offer, but it leaks"]);
+    assert_eq!(plan.live().unwrap().failures, ["offer: host-1 is on offer, but it leaks"]);
 }
 
 #[test]

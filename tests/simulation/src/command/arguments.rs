@@ -7,7 +7,7 @@ use std::{
     thread,
 };
 
-use clap::Parser;
+use clap::{ArgGroup, Parser};
 
 const YEAR: &str = "A year of a site";
 /// These options mean nothing in a year.
@@ -15,6 +15,7 @@ const SEARCH_OPTIONS: [&str; 6] = ["steps", "only", "postgres", "careless", "uns
 
 /// Searches for a way to break the safety rules of a simulated site, or lives through a year of one.
 #[derive(Debug, Parser)]
+#[command(group = ArgGroup::new("life").args(["year", "script"]).multiple(true))]
 pub(crate) struct Arguments {
     /// Seed of the first simulation; without it, a fresh one.
     #[arg(long)]
@@ -53,16 +54,18 @@ pub(crate) struct Arguments {
     #[arg(long, conflicts_with_all = SEARCH_OPTIONS, help_heading = YEAR)]
     pub(crate) year: bool,
     /// Episodes of each year, instead of 200. A week has about four.
-    #[arg(long, requires = "year", value_parser = clap::value_parser!(u32).range(1..), help_heading = YEAR)]
+    #[arg(long, requires = "year", conflicts_with_all = SEARCH_OPTIONS)]
+    #[arg(value_parser = clap::value_parser!(u32).range(1..), help_heading = YEAR)]
     pub(crate) episodes: Option<u32>,
     /// Draws episodes only from these: tenants, hardware, firmware, fabric, rollouts, recovery, rule_edits.
-    #[arg(long, requires = "year", value_delimiter = ',', help_heading = YEAR)]
+    #[arg(long, requires = "year", conflicts_with_all = SEARCH_OPTIONS)]
+    #[arg(value_delimiter = ',', help_heading = YEAR)]
     pub(crate) topics: Vec<String>,
     /// Lives through the events in these files, or in each file of these directories.
     #[arg(long, value_name = "PATH", num_args = 1.., conflicts_with_all = SEARCH_OPTIONS, help_heading = YEAR)]
     pub(crate) script: Vec<PathBuf>,
     /// Takes the known faults from this directory. With an empty one, every violation fails the year.
-    #[arg(long, value_name = "DIR", help_heading = YEAR)]
+    #[arg(long, value_name = "DIR", help_heading =  YEAR)]
     pub(crate) known_faults: Option<PathBuf>,
 }
 

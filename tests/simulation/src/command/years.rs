@@ -7,7 +7,7 @@ use std::{
     time::Instant,
 };
 
-use anyhow::Result;
+use anyhow::{Result, ensure};
 use simulation::{Course, YearPlan};
 
 use crate::arguments::Arguments;
@@ -51,6 +51,7 @@ fn plans(arguments: &Arguments) -> Result<Vec<YearPlan>> {
         let seed = arguments.seed.unwrap_or(SCRIPT_SEED);
         plans.extend(Course::scripts(path)?.into_iter().map(|script| YearPlan::new(seed, script)));
     }
+    ensure!(!plans.is_empty(), "there is no seed and no script to run");
     for plan in &mut plans {
         plan.topics.clone_from(&arguments.topics);
         plan.rules.clone_from(&arguments.rules);

@@ -1,14 +1,14 @@
 //! The truth about the machines of a year, which the product can change only as it could change real ones.
 
-pub(crate) mod recovery;
-pub(crate) mod rule_edits;
 pub(crate) mod builds;
+pub(crate) mod fabric;
+pub(crate) mod firmware;
 pub(crate) mod fleet_files;
 pub(crate) mod hardware;
+pub(crate) mod recovery;
 pub(crate) mod rollouts;
-pub(crate) mod fabric;
+pub(crate) mod rule_edits;
 pub(crate) mod tenants;
-pub(crate) mod firmware;
 /// The world outlasts every controller and every database.
 #[derive(Default)]
 pub(crate) struct World {
@@ -18,4 +18,5 @@ pub(crate) struct World {
     pub(crate) hardware: hardware::Hardware,
     pub(crate) rollouts: rollouts::Rollouts,
     pub(crate) tenants: tenants::Tenants,
-    pub(crate) firmware: firmware::Firmware,}
+    pub(crate) firmware: firmware::Firmware,
+}

@@ -25,6 +25,17 @@ pub(crate) struct Server {
     pub(crate) is_stopped: bool,
     /// What its tenant saw at the last look. All fields are empty if the site did not list it.
     pub(crate) shown: proto::tenants::Server,
+    pub(crate) last_restart: Option<AcceptedRestart>,
+}
+
+/// How things stood when the site accepted a request for a restart.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct AcceptedRestart {
+    pub(crate) boots: u32,
+    /// How often the database had gone back. A restore drops open restarts (docs/backup.md).
+    pub(crate) replacements: u32,
+    /// The server's time of creation was in the future.
+    pub(crate) is_before_creation: bool,
 }
 
 impl Server {

@@ -12,6 +12,10 @@ pub(super) struct Idleness {
 }
 
 impl Idleness {
+    pub(super) fn forget_past(&mut self) {
+        self.by_cause.clear();
+    }
+
     /// Counts a time for each host that is idle now.
     pub(super) fn pass(&mut self, time: Duration) {
         for cause in &self.causes {

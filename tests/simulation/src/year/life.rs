@@ -35,6 +35,8 @@ pub(super) struct Life {
     quiet_rounds: u32,
     /// What was last found to be under way.
     unrest: String,
+    /// What the story has last told of each host.
+    told: Vec<String>,
 }
 
 impl Life {
@@ -47,6 +49,7 @@ impl Life {
             ticks: 0,
             quiet_rounds: 0,
             unrest: String::new(),
+            told: Vec::new(),
         }
     }
 
@@ -56,7 +59,9 @@ impl Life {
             topic.found(&mut self.site).await.with_context(|| format!("founding the topic `{}`", topic.name()))?;
         }
         self.site.was_operated = true;
-        self.rest().await
+        self.rest().await?;
+        self.idleness.forget_past();
+        Ok(())
     }
 
     /// The time that has passed with every poll, and not in a jump.
@@ -96,7 +101,7 @@ impl Life {
             }
             self.tick().await?;
         }
-        self.site.say("the site is at rest", &format!("it has last waited for {}", self.unrest));
+        self.site.say("the site is at rest", "");
         self.free_fleet = FreeFleet::of(&Shown::read(&self.site).await?);
         Ok(())
     }
@@ -147,6 +152,7 @@ impl Life {
             return Ok(());
         }
         let shown = Shown::read(site).await?;
+        shown.tell_changes(site, &mut self.told);
         let idle = judge_hosts(site, &shown);
         self.free_fleet.judge(site, &shown, &idle);
         self.idleness.causes = idle.iter().map(|at| shown.cause(*at)).collect();

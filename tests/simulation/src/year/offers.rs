@@ -80,7 +80,7 @@ impl FreeFleet {
         }
         let causes: BTreeSet<String> = self.0.iter().map(|at| shown.cause(*at)).collect();
         let causes = Vec::from_iter(causes).join("; ");
-        let mut text = format!("none of {} sound, free hosts is on offer any more: {causes}", self.0.len());
+        let mut text = format!("none of {} sound, free hosts is on offer any more ({causes})", self.0.len());
         if self.0.iter().all(|at| site.is_misled(*at) || site.world.rule_edits.lost_hosts.contains(at)) {
             text += ", after edited rules have moved or deleted each";
         }

@@ -56,7 +56,7 @@ impl fmt::Display for YearOutcome {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let days = hours(self.elapsed) / 24.0;
         let counts: Vec<String> = self.counts.iter().map(|(what, count)| format!("{count} {what}")).collect();
-        writeln!(f, "{days:.0} days, of which {:.1} hours with every poll: {}.", hours(self.lived), counts.join(", "))?;
+        writeln!(f, "{days:.1} days, of which {:.1} hours with every poll: {}.", hours(self.lived), counts.join(", "))?;
         write!(f, "{}", self.idleness)?;
         for (id, Met { title, first_episode, violations }) in &self.known {
             write!(f, "\nKnown fault {id} ({violations}×, first in episode {first_episode}): {title}")?;

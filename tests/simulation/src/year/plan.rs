@@ -7,6 +7,7 @@ use std::{
 
 use anyhow::{Context as _, Result, ensure};
 use fastrand::Rng;
+use rules::Purpose;
 
 use super::{episodes::Episodes, events::Event, life::Life, outcome::YearOutcome, script::Script};
 use crate::{
@@ -109,10 +110,14 @@ impl YearPlan {
 
     async fn start(&self) -> Result<Life> {
         let storage = Rc::new(Storage::new(false).await?);
-        let files = YearFiles::create(storage.dir())?;
+        let mut files = YearFiles::create(storage.dir())?;
         let options = files.load_options();
         let packs = Pack::whole(self.rules.as_deref(), &options)?;
         ensure!(packs[0].declares_boots(), "a year has the boot service, but the rules do not say what hosts boot");
+        let free = packs[0].rules.first_state_for(Purpose::Free).context("the rules have no state for `free`")?;
+        for host in &mut files.site.hosts {
+            host.initial_state = free.to_string();
+        }
         let setup = Setup {
             has_boot_service: true,
             packs,
@@ -167,7 +172,10 @@ async fn live_script(life: &mut Life, script: &Script) -> Vec<String> {
     let violations = life.site.violations.take();
     for violation in &violations {
         if !script.shows.iter().any(|symptom| symptom.matches(violation)) {
-            failures.push(format!("`shows` does not list {violation}"));
+            failures.push(match life.site.setup.known_faults.explaining(violation) {
+                Some(fault) => format!("{violation} (this is the known fault {})", fault.id),
+                None => violation.to_string(),
+            });
         }
     }
     for symptom in &script.shows {

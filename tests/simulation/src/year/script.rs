@@ -33,7 +33,7 @@ impl Script {
         let script: Self = yaml::read(file, MAX_SCRIPT_BYTES)?;
         ensure!(!script.events.is_empty(), "the script has no events");
         for (index, event) in script.events.iter().enumerate() {
-            check(event).with_context(|| format!("event {}", index + 1))?;
+            check(event).with_context(|| format!("events[{index}]"))?;
         }
         Ok(script)
     }

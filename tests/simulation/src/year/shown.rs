@@ -41,6 +41,22 @@ impl Shown {
         self.hosts[at].as_ref().is_some_and(|host| host.is_on_offer)
     }
 
+    /// Adds a line to the story for each host whose offer or alerts are not as last told.
+    pub(super) fn tell_changes(&self, site: &Site, told: &mut Vec<String>) {
+        told.resize(self.hosts.len(), String::new());
+        for (host, last) in self.hosts.iter().zip(told) {
+            let Some(ShownHost { summary, is_on_offer }) = host else { continue };
+            let mut line = format!("{} is {}", summary.name, if *is_on_offer { "on offer" } else { "not on offer" });
+            if !summary.alerts.is_empty() {
+                line = format!("{line}, and has the alerts {}", summary.alerts.join(", "));
+            }
+            if line != *last {
+                site.say(&line, "");
+                *last = line;
+            }
+        }
+    }
+
     /// Says why a host is not on offer, in words that many hosts can have in common.
     pub(super) fn cause(&self, at: usize) -> String {
         let Some(ShownHost { summary, .. }) = &self.hosts[at] else { return "unknown to the site".to_owned() };

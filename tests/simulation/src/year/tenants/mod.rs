@@ -92,7 +92,9 @@ impl Topic for Tenants {
 
     async fn follow_runbook(&self, site: &mut Site, _shown: &Shown, at: usize, alert: &str) -> Result<bool> {
         match alert {
-            "Quarantine" if !site.world.recovery.quarantined_hosts.contains(&at) => operator::end_quarantine(site, at).await?,
+            "Quarantine" if !site.world.recovery.quarantined_hosts.contains(&at) => {
+                operator::end_quarantine(site, at).await?
+            }
             "TenantReportedIssue" => operator::repair_reported_fault(site, at).await?,
             _ => return Ok(false),
         }

@@ -16,11 +16,27 @@ pub(super) fn judge(site: &Site) {
             let text = format!("{} is ready, but an operator has quarantined its host", server.title());
             site.suspect(Check::Ready, &format!("the quarantine of {}", server.title()), QUARANTINE_GRACE, text);
         }
+        judge_restart(site, server);
         if let Some(outage) = outage(site, server) {
             let text = format!("{} is ready, but {outage}{}", server.title(), circumstances(site, &[server.at]));
             site.suspect(Check::Ready, &server.title(), NOTICE_GRACE, text);
         }
     }
+}
+
+/// A restart that the site has accepted happens.
+fn judge_restart(site: &Site, server: &Server) {
+    let Some(restart) = server.last_restart else { return };
+    let boots = site.machines.with(&site.hosts[server.at].bmc, |machine| machine.boots);
+    if boots > restart.boots || site.world.recovery.replacements > restart.replacements {
+        return;
+    }
+    let mut text = format!("{} is ready, but its restart does not happen", server.title());
+    if restart.is_before_creation {
+        text += ", since it was created while the clock was ahead";
+    }
+    text += &circumstances(site, &[server.at]);
+    site.suspect(Check::Ready, &format!("the restart of {}", server.title()), NOTICE_GRACE, text);
 }
 
 /// Says why a server cannot work, whatever the access lists of its DPU permit.

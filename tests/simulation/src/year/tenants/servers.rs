@@ -13,7 +13,12 @@ use proto::{
 use tonic::Request;
 
 use super::calls::{as_tenant, ask, list_servers, rental};
-use crate::{carelessness::Rental, machines::System, site::Site, world::tenants::Server};
+use crate::{
+    carelessness::Rental,
+    machines::System,
+    site::Site,
+    world::tenants::{AcceptedRestart, Server},
+};
 
 /// A request whose `same` is this label gets the only host that has it.
 const STEERING_LABEL: &str = "chosen";
@@ -55,6 +60,7 @@ pub(super) async fn create(site: &mut Site, tenant: &str, request: CreateServers
             partition: unless_empty(&request.partition),
             is_stopped: false,
             shown,
+            last_restart: None,
         });
     }
     Ok(())
@@ -168,6 +174,13 @@ pub(super) async fn start(site: &mut Site, server: &Server) -> Result<()> {
 pub(super) async fn restart(site: &mut Site, server: &Server) -> Result<()> {
     if reset(site, server, "restarted", InstancePowerRequest::default()).await? {
         expect_interruption(site, server);
+        let restart = AcceptedRestart {
+            boots: site.machines.with(&site.hosts[server.at].bmc, |machine| machine.boots),
+            replacements: site.world.recovery.replacements,
+            // Both texts are in UTC, so they sort by time.
+            is_before_creation: crate::clock::now().to_string() < server.shown.created_at,
+        };
+        site.world.tenants.change(&server.id, |server| server.last_restart = Some(restart));
     }
     Ok(())
 }
