@@ -281,7 +281,8 @@ async fn a_write_is_given_up_at(text: &'static str) {
     proxy.flow.send_replace(Flow::OpenUntil(text));
     let write = timeout(Duration::from_secs(60), note(&store, "unanswered"));
     let (ended, ()) = tokio::join!(write, proxy.reconnect_when_stalled());
-    let refusal = ended.expect(text).expect_err(text);
+    assert!(matches!(ended, Ok(Err(_))), "{text}: the write has not failed");
+    let refusal = ended.unwrap().unwrap_err();
     assert!(refusal.retryable() && refusal.to_string().contains("there is no answer"), "{text}: {refusal}");
     eventually("a write to succeed", async || note(&store, "new").await.is_ok()).await;
 }

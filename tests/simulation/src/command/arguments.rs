@@ -65,7 +65,7 @@ pub(crate) struct Arguments {
     #[arg(long, value_name = "PATH", num_args = 1.., conflicts_with_all = SEARCH_OPTIONS, help_heading = YEAR)]
     pub(crate) script: Vec<PathBuf>,
     /// Takes the known faults from this directory. With an empty one, every violation fails the year.
-    #[arg(long, value_name = "DIR", help_heading =  YEAR)]
+    #[arg(long, value_name = "DIR", requires = "life", help_heading = YEAR)]
     pub(crate) known_faults: Option<PathBuf>,
 }
 
