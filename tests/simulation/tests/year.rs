@@ -5,6 +5,9 @@ use std::fs;
 use anyhow::Result;
 use simulation::{Course, YearOutcome, YearPlan};
 
+/// The classifications of the shipped alert `Leak`.
+const WITHHOLDING: &str = r#"["Hardware", "Leak", "PreventAllocations"]"#;
+
 fn live_script(text: &str) -> Result<YearOutcome> {
     let dir = testbed::test_dir();
     let file = dir.path().join("script.yaml");
@@ -25,7 +28,7 @@ fn a_seed_always_lives_the_same_year() {
 
 #[test]
 fn an_entry_fails_once_its_fault_no_longer_shows() {
-    let script = "shows: [{check: offer, says: [it leaks]}]\nevents: [hardware: {do: leak, host: 1}, wait: 300]";
+    let script = "shows: [{check: offer, says: [it leaks]}]\nevents:\n- hardware: {do: leak, host: 1}\n- wait: 300";
     let expected = r#"no violation of `offer` says ["it leaks"]; if the fault is mended, strike it from `shows`"#;
     assert_eq!(live_script(script).unwrap().failures, [expected]);
 }
@@ -37,11 +40,11 @@ fn an_own_pack_that_offers_leaking_hosts_is_found_out() {
     fs::create_dir(&pack).unwrap();
     for file in controller::read_pack_dir(&testbed::workspace().join("rules/managed_host")).unwrap() {
         if file.path.ends_with(".rhai") {
-            fs::write(pack.join(file.path), file.text.replace("h.sensors.leaks", "h.sensors.intrusions")).unwrap();
+            fs::write(pack.join(file.path), file.text.replace(WITHHOLDING, r#"["Hardware"]"#)).unwrap();
         }
     }
     let script = dir.path().join("leak.yaml");
-    fs::write(&script, "events: [hardware: {do: leak, host: 1}, wait: 300]").unwrap();
+    fs::write(&script, "events:\n- hardware: {do: leak, host: 1}\n- wait: 300").unwrap();
     let mut plan = YearPlan::new(1, Course::Script(script));
     plan.rules = Some(pack);
     assert_eq!(plan.live().unwrap().failures, ["offer: host-1 is on offer, but it leaks"]);
