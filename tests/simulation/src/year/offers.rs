@@ -4,6 +4,7 @@ use std::{collections::BTreeSet, time::Duration};
 
 use super::{
     shown::{Shown, ShownHost},
+    topic::SMALLEST_FLEET,
     topics::TOPICS,
 };
 use crate::{site::Site, violation::Check};
@@ -14,8 +15,6 @@ const SILENT_GRACE: Duration = Duration::from_secs(30 * 60);
 const RUNBOOK_GRACE: Duration = Duration::from_secs(45 * 60);
 /// All free hosts may be off offer for this long, as they are while their DPUs check a new configuration.
 const FLEET_GRACE: Duration = Duration::from_secs(3 * 60);
-/// Fewer free hosts than these are no fleet.
-pub(super) const SMALLEST_FLEET: usize = 3;
 
 /// Judges each host, and returns those that are sound but idle.
 pub(super) fn judge_hosts(site: &Site, shown: &Shown) -> Vec<usize> {

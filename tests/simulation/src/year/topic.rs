@@ -8,6 +8,9 @@ use async_trait::async_trait;
 use super::{events::Event, shown::Shown};
 use crate::site::Site;
 
+/// Fewer free hosts than these are no fleet.
+pub(super) const SMALLEST_FLEET: usize = 3;
+
 /// Why the world says that no tenant should get a host.
 #[derive(Debug, Clone)]
 pub(super) struct Defect {

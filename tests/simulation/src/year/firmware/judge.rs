@@ -12,7 +12,10 @@ use crate::{
     site::Site,
     violation::Check,
     world::firmware::{Component, File, Flaw, Maker, Stage, Trial, Upload},
-    year::{offers::SMALLEST_FLEET, shown::Shown, topic::Defect},
+    year::{
+        shown::Shown,
+        topic::{Defect, SMALLEST_FLEET},
+    },
 };
 
 /// The rules take a discovery image for silent after this time, their `scout_reporting_timeout`.
