@@ -112,6 +112,13 @@ fn all_development_commands_share_one_set_of_features() {
 }
 
 #[test]
+fn no_interface_takes_a_boots_evidence_unverified() {
+    let names = Crate::read(&root().join("controller/src/lib.rs"), |path| fs::read_to_string(path).ok()).names();
+    assert!(names.contains("attest_boot"));
+    assert!(!names.contains("attest_simulated_boot"));
+}
+
+#[test]
 fn nothing_in_fleet_awaits() {
     let names = Crate::read(&root().join("controller/fleet/src/lib.rs"), |path| fs::read_to_string(path).ok()).names();
     assert!(names.contains("HostRecord") && !names.contains("await"));

@@ -78,8 +78,8 @@ impl Operations {
     }
 
     /// Takes evidence as if [`Self::attest_boot`] had verified it, for simulated hosts, which have no TPM. No interface
-    /// calls this, and the shipped daemon is built without it.
-    #[cfg(feature = "simulated")]
+    /// may call this, which `tests/tests/layers` checks.
+    #[doc(hidden)]
     pub async fn attest_simulated_boot(
         &self,
         caller: &Caller,
