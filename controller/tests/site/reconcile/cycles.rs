@@ -96,6 +96,11 @@ impl<'a> Host<'a> {
 
     async fn boot(&mut self) {
         let record = self.site.record(1).await;
+        // A real boot outlasts these states. One that ended before the DPUs report would spare the host a restart.
+        let state = record.life.state.as_str();
+        if state.contains("/UefiSetup/") || state.contains("/WaitingForLockdown/") {
+            return;
+        }
         let script = if record.host.use_admin_network {
             let address = record.numbers_of(&dpu(1, 0)).admin_address.unwrap();
             self.site.app.operations().boot_script_by_address(address).await.unwrap().text
