@@ -73,7 +73,11 @@ impl FreeFleet {
     }
 
     /// Suspects a change that has taken all of them. If one was rented or has broken, no single change has.
-    pub(super) fn judge(&self, site: &Site, shown: &Shown, idle: &[usize]) {
+    pub(super) fn judge(&mut self, site: &Site, shown: &Shown, idle: &[usize]) {
+        // A rented host is idle again after its release, but not through the change.
+        if self.0.iter().any(|at| is_rented(site, *at)) {
+            self.0.clear();
+        }
         if self.0.len() < SMALLEST_FLEET || !self.0.iter().all(|at| idle.contains(at)) {
             return;
         }
