@@ -137,7 +137,8 @@ impl<M: Manager> Keeper<M> {
 
     /// Applies the newest configuration once no newer one follows, or else repairs drift.
     async fn apply(&mut self, fetched: Option<Wanted>) {
-        let (now, is_fresh) = (steady_now(), fetched.is_some());
+        let now = steady_now();
+        let is_fresh = fetched.is_some();
         if let Some(wanted) = fetched {
             self.offered = Some((wanted, self.offered.as_ref().map_or(now, |(_, since)| *since)));
         }

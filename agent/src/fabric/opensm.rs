@@ -106,7 +106,8 @@ impl OpenSm {
         if let Some((pool, (key, guid))) = key.and_then(|key| KeyPool::new(key, key)).zip(key.zip(Guid::new(1))) {
             render(&template, &settings, pool, &[(key, guid)].into())?;
         }
-        let (copy, config) = (state_dir.join("partitions.conf"), state_dir.join("ibdiag.conf"));
+        let copy = state_dir.join("partitions.conf");
+        let config = state_dir.join("ibdiag.conf");
         let written = read_if_there(&copy).with_context(|| format!("cannot read {}", copy.display()))?;
         let written = written
             .and_then(|bytes| String::from_utf8(bytes).ok())
@@ -127,7 +128,8 @@ impl OpenSm {
 
     /// Makes the file the last written text, and signals if that is owed. Returns whether it has signalled.
     async fn install(&mut self) -> Result<bool, FabricFault> {
-        let (Some(text), file) = (&self.written, &self.settings.partitions_file) else { return Ok(false) };
+        let Some(text) = &self.written else { return Ok(false) };
+        let file = &self.settings.partitions_file;
         if read_if_there(file).ok().flatten().is_none_or(|bytes| bytes != text.as_bytes()) {
             self.owes_signal = true;
             write_public(file, text.as_bytes()).map_err(of_file("write", file))?;
@@ -218,7 +220,9 @@ impl Manager for OpenSm {
     }
 
     async fn read(&mut self, ports: &[Guid]) -> Result<Vec<PortReading>, FabricFault> {
-        let (mut readers, mut readings, began) = (JoinSet::new(), Vec::new(), types::steady_now());
+        let mut readers = JoinSet::new();
+        let mut readings = Vec::new();
+        let began = types::steady_now();
         for cable in ports.iter().filter_map(|guid| self.cables.get(guid).copied()) {
             if readers.len() == READERS {
                 readings.extend(readers.join_next().await.and_then(Result::ok));
