@@ -181,7 +181,7 @@ fn is_network(kind: &str) -> bool {
     kind.starts_with("UEFI Network")
 }
 
-fn no_option(machine: &Machine<'_>, mac: &str) -> BmcError {
+pub(crate) fn no_option(machine: &Machine<'_>, mac: &str) -> BmcError {
     machine.call.unexpected(format!("no boot option over HTTP and IPv4 from the NIC {mac} yet"))
 }
 

@@ -45,6 +45,12 @@ fn is_for_bmc(image: &FirmwareImage) -> bool {
     name.contains("bmc") || ["idrac", "ilo", "xcc"].iter().any(|own| name.starts_with(own))
 }
 
+/// Returns true if the controller can send a file to a BMC with this update service.
+pub(crate) fn takes_uploads(class: Class, service: &Value) -> bool {
+    // The older endpoint of an iLO needs a session and a different form.
+    service["MultipartHttpPushUri"].is_string() || service["HttpPushUri"].is_string() && class != Class::Hpe
+}
+
 /// Has the BMC install an image; returns the path of the update task.
 pub(crate) async fn update(machine: &Machine<'_>, image: &FirmwareImage) -> Result<String, BmcError> {
     let began = Timestamp::now();
@@ -57,8 +63,9 @@ pub(crate) async fn update(machine: &Machine<'_>, image: &FirmwareImage) -> Resu
                     let parameters = parameters(machine.class, &image.component, &targets);
                     machine.call.upload(link, file, Some(&parameters)).await?
                 }
-                // iLO's endpoint needs a session and a different form.
-                (None, Some(link)) if machine.class != Class::Hpe => machine.call.upload(link, file, None).await?,
+                (None, Some(link)) if takes_uploads(machine.class, &service) => {
+                    machine.call.upload(link, file, None).await?
+                }
                 _ => return Err(machine.call.unsupported("being sent firmware: have it fetch the file by a URL")),
             }
         }

@@ -13,6 +13,7 @@ use crate::{Access, BmcError, Class, Redfish, machine::Machine, transport::id_of
 pub use dpu::{DpuIdentity, DpuMode};
 pub use host::HostIdentity;
 pub use nameplate::Nameplate;
+pub(crate) use values::PLACEHOLDERS;
 
 /// What a BMC reports without a login.
 #[derive(Debug, Clone, PartialEq, Eq)]

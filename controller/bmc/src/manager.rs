@@ -5,8 +5,11 @@ use std::time::Duration;
 use serde_json::{Value, json};
 
 use crate::{
-    BmcError, Class, PowerState, ResetType, System, boot, factory_reset, firmware, firmware_update, machine::Machine,
-    reset_type, transport::Resource, words::link,
+    BmcError, Class, PowerState, ResetType, System, boot, factory_reset, firmware, firmware_update,
+    machine::{Action, Machine},
+    reset_type,
+    transport::Resource,
+    words::link,
 };
 
 /// Reads a system's properties independently of each other. Also returns those that could not be read.
@@ -69,11 +72,7 @@ pub(crate) async fn reset(machine: &Machine<'_>, wanted: ResetType) -> Result<()
     let resource = machine.system().await?;
     let (known, _) = system(machine.class, &resource.body);
     let Some(wanted) = wanted.from_state(known.power) else { return Ok(()) };
-    let action = match machine.action(&resource, "ComputerSystem.Reset").await {
-        // Some BMCs list no actions, but have this one.
-        Err(BmcError::Unsupported { .. }) if resource.body["Actions"].is_null() => None,
-        action => Some(action?),
-    };
+    let action = reset_action(machine, &resource).await?;
     let allowed = action.as_ref().and_then(|action| action.values("ResetType"));
     let mut steps = reset_type::choose(machine.class, wanted, allowed.as_deref()).unwrap_or_default();
     if wanted == ResetType::ForceRestart && hangs_on_restart(machine, &resource).await? {
@@ -98,6 +97,14 @@ pub(crate) async fn reset(machine: &Machine<'_>, wanted: ResetType) -> Result<()
         return machine.post_power(&target, &json!({ "ResetType": on }), ResetType::On).await;
     }
     done
+}
+
+/// Returns the action that resets a system, or `None` for a BMC that lists no actions: those have this one all the same.
+pub(crate) async fn reset_action(machine: &Machine<'_>, system: &Resource) -> Result<Option<Action>, BmcError> {
+    match machine.action(system, "ComputerSystem.Reset").await {
+        Err(BmcError::Unsupported { .. }) if system.body["Actions"].is_null() => Ok(None),
+        action => action.map(Some),
+    }
 }
 
 async fn is_off(machine: &Machine<'_>) -> bool {

@@ -27,6 +27,19 @@ pub(crate) async fn change(machine: &Machine<'_>, new: &str, former: &[&str]) ->
     }
 }
 
+/// Returns true if the BMC offers what [`change`] needs for a first password.
+pub(crate) async fn is_supported(machine: &Machine<'_>) -> Result<bool, BmcError> {
+    let Some(bios) = machine.bios().await? else { return Ok(false) };
+    if machine.class == Class::BlueField {
+        return Ok(bios.body["Attributes"].get("CurrentUefiPassword").is_some());
+    }
+    match action(machine, &bios).await {
+        Ok(_) => Ok(true),
+        Err(BmcError::Unsupported { .. }) => Ok(false),
+        Err(error) => Err(error),
+    }
+}
+
 /// The same as [`check`], once the machine has booted.
 pub(crate) async fn check_after_boot(machine: &Machine<'_>, password: &str) -> Result<(), BmcError> {
     // The check is a change, which could replace the one that this boot is about to apply.

@@ -12,7 +12,7 @@ use crate::{
 
 impl Redfish {
     /// Detects the class, unless it is configured, and replaces a default password.
-    async fn open<'a>(&'a self, access: &'a Access, doing: &'static str) -> Result<Machine<'a>, BmcError> {
+    pub(crate) async fn open<'a>(&'a self, access: &'a Access, doing: &'static str) -> Result<Machine<'a>, BmcError> {
         let call = self.call(access, doing)?;
         let needs_root = access.vendor.is_none_or(|class| self.vendor_tables.detects_models_of(class));
         let root = if needs_root { call.root().await? } else { Value::Null };

@@ -1,6 +1,8 @@
 //! BIOS settings of a class: what to write, and what to expect after the next boot. Pure functions of the vendors'
 //! tables and a BIOS's attributes.
 
+use std::collections::BTreeSet;
+
 use serde_json::{Map, Value};
 
 use crate::{
@@ -186,6 +188,23 @@ pub(crate) fn differences(
         found.push(Difference { attribute: "HttpDev1Interface".into(), is, should_be: nic.to_owned() });
     }
     found
+}
+
+/// Returns the settings of a table that a BIOS has in none of the table's spellings.
+pub(crate) fn not_found(table: &[Attribute<'_>], attributes: &Map<String, Value>) -> Vec<String> {
+    let letters = |name: &str| name.replace(|letter: char| !letter.is_alphanumeric(), "");
+    let found = table.iter().filter(|attribute| attributes.keys().any(|name| attribute.fits(name)));
+    let mut settled: BTreeSet<String> = found.map(|attribute| letters(attribute.name)).collect();
+    let mut names = Vec::new();
+    // Of several entries for one attribute, the last one counts.
+    for attribute in table.iter().rev() {
+        let is_ignored = attribute.write.is_none() && attribute.accepted().is_empty();
+        if settled.insert(letters(attribute.name)) && !is_ignored {
+            names.push(attribute.name.trim_end_matches('*').to_owned());
+        }
+    }
+    names.reverse();
+    names
 }
 
 /// Whether any of these attributes shows that the BIOS is set up. If the table checks none, any attribute does.

@@ -18,7 +18,8 @@ pub(crate) async fn of<'a>(machine: &Machine<'a>) -> Result<Tables<'a>, BmcError
     Ok(tables)
 }
 
-async fn applies(machine: &Machine<'_>, model: &ModelEntry) -> Result<bool, BmcError> {
+/// Returns true if the machine meets the model's conditions.
+pub(crate) async fn applies(machine: &Machine<'_>, model: &ModelEntry) -> Result<bool, BmcError> {
     if !model.if_system.is_empty() && !model.if_system.match_all(&machine.system().await?.body) {
         return Ok(false);
     }

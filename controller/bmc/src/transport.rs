@@ -26,7 +26,7 @@ use crate::{
     login::Logins,
     tls::{self, KeyVerifier},
     vendors::{VendorTables, VendorTablesError},
-    wire::{self, Connection, KeyCheck, Pauses, Sessions, Wire, WireError, path_and_query},
+    wire::{self, Connection, DryRun, KeyCheck, Pauses, Sessions, Wire, WireError, path_and_query},
     words::{self, ROOT},
 };
 
@@ -77,6 +77,7 @@ pub struct Redfish {
     /// The only BMCs that are called, as `scheme://host:port`; `None` for all.
     simulated: Option<Arc<std::collections::HashSet<String>>>,
     in_process: Option<Arc<dyn InProcessBmcs>>,
+    dry_run: Option<Arc<DryRun>>,
     pub(crate) vendor_tables: VendorTables,
 }
 
@@ -146,6 +147,7 @@ impl Redfish {
             unknown_is_generic: false,
             simulated: None,
             in_process: None,
+            dry_run: None,
             vendor_tables: VendorTables::built_in()?,
         })
     }
@@ -174,6 +176,11 @@ impl Redfish {
         Self { keys: (!self.has_ca).then_some(keys), ..self }
     }
 
+    /// Returns a client for one BMC that sends no change, and has sessions of its own.
+    pub(crate) fn for_dry_run(&self, dry_run: Arc<DryRun>) -> Self {
+        Self { dry_run: Some(dry_run), sessions: Sessions::default(), ..self.clone() }
+    }
+
     /// Ends the sessions that this client and its clones have at BMCs.
     pub async fn end_sessions(&self) {
         self.sessions.end_all().await;
@@ -182,15 +189,16 @@ impl Redfish {
     /// A verifier sees no port, so where keys are checked, each operation has an HTTP client of its own.
     fn connection(&self, base: &Url) -> Result<Connection, String> {
         let (gate, pauses) = (self.gate.clone(), self.pauses.clone());
+        let dry_run = self.dry_run.clone();
         let Some(store) = self.keys.clone().filter(|_| base.scheme() == "https") else {
-            return Ok(Connection { http: self.http.clone(), gate, pauses, key: None });
+            return Ok(Connection { http: self.http.clone(), gate, pauses, dry_run, key: None });
         };
         let verifier = Arc::new(KeyVerifier::new(store.is_enforced()));
         let tls = Arc::clone(&verifier).config().map_err(|error| error.to_string())?;
         let http =
             client_builder(self.timeout).tls_backend_preconfigured(tls).build().map_err(|error| causes(&error))?;
         let key = KeyCheck { store, bmc: base.origin().ascii_serialization(), verifier, loaded: Default::default() };
-        Ok(Connection { http, gate, pauses, key: Some(Arc::new(key)) })
+        Ok(Connection { http, gate, pauses, dry_run, key: Some(Arc::new(key)) })
     }
 
     /// Adds a site's models to those that are built in.

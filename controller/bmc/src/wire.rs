@@ -2,6 +2,7 @@
 
 mod authentication;
 mod connection;
+mod dry_run;
 mod error;
 mod pause;
 mod response;
@@ -19,6 +20,8 @@ use self::response::RawResponse;
 
 pub(crate) use authentication::{Wire, at};
 pub(crate) use connection::{Connection, KeyCheck};
+pub use dry_run::Change;
+pub(crate) use dry_run::DryRun;
 pub(crate) use error::WireError;
 pub(crate) use pause::Pauses;
 pub(crate) use response::path_and_query;

@@ -2,7 +2,7 @@
 //!
 //! [`SimBmc`] is a minimal BMC on a loopback port, [`VendorBmc`] that of a certain vendor, and [`serve_bmcs`] runs a
 //! rack of hosts and their BMCs. [`Hbn`] answers an agent's commands from memory; with the feature `agents`, `run_dpus`
-//! runs the real agent on it.
+//! runs the real agent on it. [`RecordedBmc`] serves the recording of a real BMC.
 
 mod boot_relay;
 #[cfg(feature = "agents")]
@@ -14,6 +14,7 @@ mod infiniband;
 mod mutation;
 mod names;
 pub mod passwords;
+mod recorded_bmc;
 
 pub use boot_relay::announce_boot_relay;
 #[cfg(feature = "agents")]
@@ -29,3 +30,4 @@ pub use host::{
 pub use infiniband::run_fabric;
 pub use mutation::{Mutation, mutated_bytes, mutated_json, mutated_text};
 pub use names::{BMC_PASSWORD, BMC_USER, UEFI_PASSWORD, dpu_name, host_name};
+pub use recorded_bmc::RecordedBmc;

@@ -10,7 +10,8 @@ use rules::Purpose;
 use types::one_line;
 
 use crate::{
-    connect::Controller,
+    bmc_check,
+    connect::{Controller, ControllerArgs},
     failure::Failure,
     output::{Format, ago, table},
     purpose::is_in_state_for,
@@ -18,6 +19,15 @@ use crate::{
 
 #[derive(Subcommand)]
 pub(crate) enum BmcCommand {
+    /// Tells what a setup would change on a server, and whether it would work; only reads, and needs no controller
+    #[command(after_help = "Example:\n  sitectl bmc check 198.51.100.7 --user root --record r760")]
+    Check(Box<bmc_check::CheckArgs>),
+    #[command(flatten)]
+    Site(SiteCommand),
+}
+
+#[derive(Subcommand)]
+pub(crate) enum SiteCommand {
     /// Lists the TLS keys that BMCs have presented
     #[command(after_help = "Example:\n  sitectl bmc keys --changed")]
     Keys {
@@ -65,10 +75,17 @@ pub(crate) enum BmcCommand {
     },
 }
 
-pub(crate) async fn run(command: BmcCommand, mut controller: Controller, format: Format) -> Result<String, Failure> {
+pub(crate) async fn run(command: BmcCommand, controller: &ControllerArgs, format: Format) -> Result<String, Failure> {
+    match command {
+        BmcCommand::Check(args) => bmc_check::run(*args, format).await,
+        BmcCommand::Site(command) => run_at_site(command, controller.connect().await?, format).await,
+    }
+}
+
+async fn run_at_site(command: SiteCommand, mut controller: Controller, format: Format) -> Result<String, Failure> {
     let failure = controller.failure();
     match command {
-        BmcCommand::Keys { host, changed } => {
+        SiteCommand::Keys { host, changed } => {
             let request = ListBmcKeysRequest { host: host.unwrap_or_default(), changed, ..Default::default() };
             let answer = controller.site.list_bmc_keys(request).await.map_err(failure)?.into_inner();
             let none = if changed { "no BMC presents a changed key" } else { "no BMC has presented a key" };
@@ -76,18 +93,20 @@ pub(crate) async fn run(command: BmcCommand, mut controller: Controller, format:
                 table(["MACHINE", "BMC", "STATUS", "SINCE", "KEY"], answer.keys.iter().map(row).collect(), none)
             })
         }
-        BmcCommand::AcceptKey { machine, fingerprint } => {
+        SiteCommand::AcceptKey { machine, fingerprint } => {
             let request = AcceptBmcKeyRequest { machine, key: fingerprint.unwrap_or_default() };
             let answer = controller.site.accept_bmc_key(request).await.map_err(failure)?.into_inner();
-            format
-                .answer(&answer, |key| format!("the BMC of {} is trusted with {}", one_line(&key.machine), key.trusted))
+            format.answer(&answer, |key| match key.trusted.as_str() {
+                "" => format!("the BMC of {} gets its password over plain HTTP", one_line(&key.machine)),
+                trusted => format!("the BMC of {} is trusted with {trusted}", one_line(&key.machine)),
+            })
         }
-        BmcCommand::Login { machine } => {
+        SiteCommand::Login { machine } => {
             let answer =
                 controller.site.show_bmc_login(BmcLoginRequest { machine }).await.map_err(failure)?.into_inner();
             format.answer(&answer, |login| format!("{}\n{}\n{}", login.url, login.username, login.password))
         }
-        BmcCommand::Rotate { host, selector, what } => {
+        SiteCommand::Rotate { host, selector, what } => {
             let hosts = match (host, selector) {
                 (Some(host), _) => {
                     let host = controller.site.get_host(HostRef { host }).await.map_err(failure)?.into_inner();
@@ -116,7 +135,7 @@ pub(crate) async fn run(command: BmcCommand, mut controller: Controller, format:
             }
             format.answer(&hosts, |hosts| format!("{} due on {}", what.join(", "), one_line(&hosts.join(", "))))
         }
-        BmcCommand::Retry { host } => {
+        SiteCommand::Retry { host } => {
             let request = HostRef { host };
             controller.site.retry_bmc_actions(request.clone()).await.map_err(failure)?;
             format.answer(&request, |request| format!("failed actions of {} are retried", one_line(&request.host)))

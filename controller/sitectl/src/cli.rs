@@ -69,7 +69,7 @@ pub(super) enum Command {
     /// InfiniBand partitions and ports
     #[command(subcommand)]
     Ib(infiniband::IbCommand),
-    /// TLS keys of BMCs, and actions that BMCs have refused
+    /// Checks a server; passwords and TLS keys of BMCs, and actions that BMCs have refused
     #[command(subcommand)]
     Bmc(bmc_command::BmcCommand),
     /// Installed firmware, and its automatic updates

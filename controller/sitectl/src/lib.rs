@@ -8,6 +8,7 @@ mod arguments;
 mod backup;
 mod bearer;
 mod bmc;
+mod bmc_check;
 mod bmc_command;
 mod cli;
 mod connect;
@@ -29,6 +30,7 @@ mod lease;
 mod manual;
 mod named_item;
 mod output;
+mod password;
 mod pki;
 mod pool;
 mod purpose;
@@ -99,7 +101,7 @@ async fn run(cli: Cli) -> Result<String, Failure> {
         Command::ExtensionService(command) => extension_service::run(command, connect().await?, format).await,
         Command::Health(command) => health::run(command, connect().await?, format).await,
         Command::Dpu(command) => dpu::run(command, connect().await?, format).await,
-        Command::Bmc(command) => bmc_command::run(command, connect().await?, format).await,
+        Command::Bmc(command) => bmc_command::run(command, &cli.controller, format).await,
         Command::Rollout(command) => rollout::run(command, connect().await?, format).await,
         Command::Interlock(command) => interlock::run(command, connect().await?, format).await,
         Command::Work(command) => work::run(command, connect().await?, format).await,

@@ -2,6 +2,7 @@
 
 mod ansible;
 mod as_typed;
+mod bmc_check;
 mod discovering;
 mod finding;
 mod requesting;

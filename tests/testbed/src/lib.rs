@@ -42,9 +42,9 @@ pub use process::Process;
 pub use reports::{acknowledgement, healthy};
 pub use rooms::{Room, check_floors, check_rooms};
 pub use simulator::{
-    BMC_PASSWORD, BMC_USER, BmcFaults, BmcView, DpuCard, Mutation, Power, SimBmc, SimHostConfig, SystemConfig,
-    UEFI_PASSWORD, VendorBmc, VendorFaults, dpu_name, host_name, inventory_report, mutated_bytes, mutated_json,
-    mutated_text,
+    BMC_PASSWORD, BMC_USER, BmcFaults, BmcView, DpuCard, Mutation, Power, RecordedBmc, SimBmc, SimHostConfig,
+    SystemConfig, UEFI_PASSWORD, VendorBmc, VendorFaults, dpu_name, host_name, inventory_report, mutated_bytes,
+    mutated_json, mutated_text,
     passwords::{PASSWORD_MARK, SITE_TEST_RECORDS},
     serve_bmcs,
 };

@@ -286,8 +286,8 @@ impl<'a> Findings<'a> {
 
 /// The port from which a host without DPUs boots: the first with a link, or its only one.
 fn boot_port(host: &HostIdentity) -> Result<MacAddress, String> {
-    match (host.links.iter().find(|(_, has_link)| *has_link), host.links.as_slice()) {
-        (Some((mac, _)), _) | (None, [(mac, _)]) => Ok(*mac),
+    match (host.boot_port(), host.links.as_slice()) {
+        (Some(mac), _) => Ok(mac),
         (None, []) => Err("its BMC lists no network port: give the MAC address of its boot port".to_owned()),
         (None, all) => Err(format!(
             "its BMC shows no port with a link: turn the host on, or give the MAC address of its boot port ({})",

@@ -7,6 +7,7 @@ pub(crate) mod progress;
 mod step;
 mod updates;
 mod uploads;
+mod version_order;
 mod versions;
 
 pub use catalogue::Catalogue;
@@ -16,3 +17,4 @@ pub(crate) use step::{DpuUpdate, UpdateStep};
 pub use updates::FirmwareUpdates;
 pub(crate) use updates::ImageError;
 pub(crate) use uploads::Upload;
+pub(crate) use versions::VersionFault;

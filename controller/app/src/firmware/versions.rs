@@ -1,9 +1,11 @@
 //! Compares installed firmware with the catalogue. Pure.
 
 use bmc::InstalledFirmware;
-use rules::version_numbers;
 
-use super::catalogue::{Component, HostFirmware};
+use super::{
+    catalogue::{Component, HostFirmware},
+    version_order::order,
+};
 
 /// Why a component cannot be compared.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -23,6 +25,19 @@ pub enum VersionFault {
         component: String,
         /// Its id in the inventory.
         id: String,
+    },
+    /// An update might be a downgrade.
+    #[error(
+        "it is not known whether `{component}` {installed} is older than the catalogue's {wanted}: write the version \
+         as the BMC does, or install it yourself"
+    )]
+    Unordered {
+        /// Its name in the catalogue, e.g. `uefi`.
+        component: String,
+        /// The version that the BMC reports.
+        installed: String,
+        /// The version in the catalogue.
+        wanted: String,
     },
 }
 
@@ -64,7 +79,14 @@ impl Component {
             if version.is_empty() {
                 return Err(VersionFault::Untold { component: self.name.clone(), id: id.clone() });
             }
-            if !is_as_new(version, &self.version) {
+            let Some(order) = order(version, &self.version) else {
+                return Err(VersionFault::Unordered {
+                    component: self.name.clone(),
+                    installed: types::excerpt(version),
+                    wanted: self.version.clone(),
+                });
+            };
+            if order.is_lt() {
                 older = Some(version.as_str());
             }
         }
@@ -72,35 +94,10 @@ impl Component {
     }
 }
 
-/// Compares by number, and by text if the numbers are equal, as some vendors count on in letters. Versions that begin
-/// differently cannot be compared: then the installed one is not accepted.
-fn is_as_new(version: &str, wanted: &str) -> bool {
-    let prefix = |text: &str| text.split(|letter: char| letter.is_ascii_digit()).next().map(str::to_owned);
-    let (has, needs) = (version_numbers(version), version_numbers(wanted));
-    (has > needs && prefix(version) == prefix(wanted)) || (has == needs && version.contains(wanted))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::firmware::catalogue::UpdateMethod;
-
-    #[test]
-    fn versions_are_as_new_by_number_and_then_by_name() {
-        for (version, wanted, holds) in [
-            ("7.10.30.00", "7.10.30.00", true),
-            ("7.10.30.00", "7.20.10.05", false),
-            ("2.14.1", "2.5.0", true),
-            ("BF-24.10-17", "24.10-17", true),
-            ("P79 v1.50", "P79 v1.45", true),
-            ("P79 v1.45", "2.10", false),
-            ("25.01-C", "25.01-D", false),
-            ("25.01-D", "25.01-D", true),
-            ("unknown", "1.0", false),
-        ] {
-            assert_eq!(is_as_new(version, wanted), holds, "{version} for {wanted}");
-        }
-    }
 
     #[test]
     fn the_first_component_that_is_behind_is_named() {
@@ -129,6 +126,9 @@ mod tests {
         assert_eq!(told(&[("HostBMC_0", "1.9"), ("CX7_0", "28.40")]), gap("bmc", "1.9"));
         assert_eq!(told(&[("HostBMC_0", "2.0"), ("CX7_0", "28.40"), ("CX7_1", "28.39")]), gap("nic", "28.39"));
         assert_eq!(told(&[("HostBMC_0", "2.1"), ("CX7_0", "28.40")]), Ok(None));
+        assert_eq!(told(&[("HostBMC_0", "2.0b"), ("CX7_0", "28.40")]), Ok(None));
+        let unordered = told(&[("HostBMC_0", "2.0"), ("CX7_0", "28.39"), ("CX7_1", "N/A")]).unwrap_err();
+        assert!(unordered.starts_with("it is not known whether `nic` N/A is older than the catalogue's 28.40"));
         let missing = "the firmware inventory has no `CX7_*`, which the catalogue names for `nic`";
         assert_eq!(told(&[("HostBMC_0", "2.1")]), Err(missing.to_owned()));
         assert_eq!(

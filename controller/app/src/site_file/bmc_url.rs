@@ -27,7 +27,8 @@ pub fn canonical(written: &str) -> String {
 
 /// Whether the host of a canonical URL is a number that URL parsers complete to another IPv4 address than it seems to
 /// be, as they do with `127.1.5` and `0x7f.0.0.1`.
-pub(super) fn has_odd_address(url: &str) -> bool {
+#[must_use]
+pub fn has_odd_address(url: &str) -> bool {
     let rest = url.split_once("://").map_or("", |(_, rest)| rest);
     let host = rest.split([':', '/', '?', '#']).next().unwrap_or_default().trim_end_matches('.');
     let last = host.rsplit('.').next().unwrap_or_default().to_ascii_lowercase();

@@ -29,7 +29,7 @@ use rules::StatePath;
 
 use self::document::{Document, directory, read_document, read_file};
 
-pub use bmc_url::canonical as canonical_bmc_url;
+pub use bmc_url::{canonical as canonical_bmc_url, has_odd_address as has_odd_bmc_address};
 pub use document::SiteFileError;
 pub use group::read_security_group;
 pub use host_spec::{SpecFault, check_entries, check_hosts, is_expected};

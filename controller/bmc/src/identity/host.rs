@@ -32,6 +32,15 @@ pub struct HostIdentity {
 }
 
 impl HostIdentity {
+    /// Returns the port from which a host without DPUs boots: the first with a link, or its only one.
+    #[must_use]
+    pub fn boot_port(&self) -> Option<MacAddress> {
+        match self.links.as_slice() {
+            [(only, _)] => Some(*only),
+            all => all.iter().find(|(_, has_link)| *has_link).map(|(mac, _)| *mac),
+        }
+    }
+
     /// Whether the BlueField with this serial number is a SuperNIC.
     #[must_use]
     pub fn has_supernic(&self, serial: &str) -> bool {

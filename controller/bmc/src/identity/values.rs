@@ -14,7 +14,7 @@ use crate::{
 const MAX_MEMBERS: usize = 512;
 
 /// What firmware has in place of a serial number.
-const PLACEHOLDERS: [&str; 9] = [
+pub(crate) const PLACEHOLDERS: [&str; 9] = [
     "N/A",
     "NA",
     "NONE",

@@ -6,7 +6,7 @@ use reqwest::{Client, Method, Request, Response, Url, header};
 use tokio::sync::OnceCell;
 use types::Timestamp;
 
-use super::{error::WireError, pause::Pauses, response::RawResponse};
+use super::{dry_run::DryRun, error::WireError, pause::Pauses, response::RawResponse};
 use crate::{Gate, KeyStore, tls::KeyVerifier};
 
 /// The BIOS of a large machine is about 200 KB.
@@ -24,6 +24,8 @@ pub(crate) struct Connection {
     pub(crate) http: Client,
     pub(crate) gate: Gate,
     pub(crate) pauses: Pauses,
+    /// A client that has this changes nothing.
+    pub(crate) dry_run: Option<Arc<DryRun>>,
     /// None for plain HTTP, with a CA, and for a client that remembers no keys.
     pub(crate) key: Option<Arc<KeyCheck>>,
 }
@@ -49,9 +51,24 @@ fn parsed_bytes(json: &[u8]) -> usize {
 }
 
 impl Connection {
+    /// Every request to a BMC goes through this.
+    pub(super) async fn send(&self, request: Request) -> Result<RawResponse, WireError> {
+        let Some(dry_run) = &self.dry_run else { return self.redirected(request).await };
+        let url = request.url().clone();
+        let is_read = request.method() == Method::GET;
+        let answer = self.redirected(request).await;
+        if is_read {
+            dry_run.note_answer(&url, answer.as_ref().ok());
+        }
+        answer
+    }
+
     /// Follows redirects within the BMC and keeps method and body.
-    pub(super) async fn send(&self, mut request: Request) -> Result<RawResponse, WireError> {
+    async fn redirected(&self, mut request: Request) -> Result<RawResponse, WireError> {
         for _ in 0..=MAX_REDIRECTS {
+            if let Some(answer) = self.dry_run.as_ref().and_then(|dry_run| dry_run.intercept(&request)) {
+                return Ok(answer);
+            }
             let next = request.try_clone();
             let answer = self.retried(request).await?;
             let (true, Some(location), Some(next)) =

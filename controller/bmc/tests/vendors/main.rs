@@ -2,6 +2,7 @@
 #![allow(clippy::unwrap_used, clippy::panic, reason = "helpers of one test program")]
 
 mod booting;
+mod check;
 mod declared;
 mod health;
 mod links;

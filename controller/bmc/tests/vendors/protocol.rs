@@ -310,6 +310,16 @@ async fn with_sessions_only() -> (StandIn, Arc<Mutex<String>>) {
 }
 
 #[tokio::test]
+async fn a_check_sends_only_reads_and_ends_its_session() {
+    let (bmc, _) = with_sessions_only().await;
+    let recording = client().check(&bmc.access, None).await.unwrap().into_recording();
+    assert!(recording.resources[SYSTEM].is_object() && !format!("{recording:?}").contains("token-0"));
+    let mut sent = bmc.requests.lock().unwrap().clone();
+    sent.retain(|request| !request.starts_with("GET "));
+    assert_eq!(sent, [format!("POST {SESSIONS}"), format!("DELETE {SESSIONS}/0")]);
+}
+
+#[tokio::test]
 async fn a_session_is_opened_reused_renewed_and_ended() {
     let ((bmc, token), redfish) = (with_sessions_only().await, client());
     let logins = || bmc.count(&format!("POST {SESSIONS}"));

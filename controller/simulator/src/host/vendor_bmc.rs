@@ -1,6 +1,6 @@
 //! What tests see and change of a vendor's BMC, without a request.
 
-use std::sync::Arc;
+use std::{collections::BTreeMap, sync::Arc};
 
 use serde_json::{Map, Value};
 
@@ -40,6 +40,12 @@ impl VendorBmc {
         let read =
             |state: &mut VendorState| state.resources.get(&bios).and_then(|it| it["Attributes"].as_object().cloned());
         self.vendor.with(read).unwrap_or_default()
+    }
+
+    /// Returns all resources by their paths.
+    #[must_use]
+    pub fn resources(&self) -> BTreeMap<String, Value> {
+        self.vendor.with(|state| state.resources.clone())
     }
 
     /// A property of a resource, by path and JSON pointer.

@@ -13,6 +13,7 @@ use crate::{
     connect::Controller,
     failure::Failure,
     output::{Format, table},
+    password,
     sheet::{Meaning, Sheet},
     terminal,
 };
@@ -169,17 +170,7 @@ impl Add {
 
 /// The password in a file; empty without a file.
 fn read_password(file: Option<&Path>) -> Result<String, Failure> {
-    let Some(file) = file else { return Ok(String::new()) };
-    let path = file.display();
-    let password =
-        types::read_secret(file, 1 << 20).map_err(|error| Failure::Usage(format!("cannot read {path}: {error}")))?;
-    if password.is_empty() || password.contains(['\r', '\n']) {
-        return Err(Failure::Usage(format!("{path}: the password is empty, or has more than one line")));
-    }
-    if password.trim() != password {
-        terminal::warn(&format!("{path}: the white space around the password is taken as a part of it"));
-    }
-    Ok(password)
+    file.map_or(Ok(String::new()), password::from_file)
 }
 
 /// A sheet's row, with the options for what it leaves empty.

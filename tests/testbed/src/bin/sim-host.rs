@@ -2,19 +2,29 @@
 
 use std::path::PathBuf;
 
+use anyhow::Context as _;
 use clap::Parser;
-use testbed::{SimHostConfig, serve_bmcs};
+use testbed::{RecordedBmc, SimHostConfig, serve_bmcs};
 
 /// Simulates the hosts of a site and their BMCs.
 #[derive(Parser)]
 struct SimHostArgs {
     /// What to simulate (TOML).
     #[arg(long)]
-    config: PathBuf,
+    config: Option<PathBuf>,
+    /// Serves a recording of `sitectl bmc check` instead, and prints its URL.
+    #[arg(long, value_name = "DIR", conflicts_with = "config")]
+    recording: Option<PathBuf>,
 }
 
 #[tokio::main(flavor = "current_thread")]
 async fn main() -> anyhow::Result<()> {
     tracing_subscriber::fmt().with_ansi(false).init();
-    serve_bmcs(&SimHostConfig::load(&SimHostArgs::parse().config)?).await
+    let args = SimHostArgs::parse();
+    if let Some(directory) = &args.recording {
+        println!("{}", RecordedBmc::open(directory).await?.url());
+        return std::future::pending().await;
+    }
+    let config = args.config.context("give --config or --recording")?;
+    serve_bmcs(&SimHostConfig::load(&config)?).await
 }

@@ -10,7 +10,7 @@ use super::{
     answers::{Answers, BmcReader},
     words,
 };
-use crate::firmware::{Catalogue, Component, UpdateMethod, UpdateStep, Upload};
+use crate::firmware::{Catalogue, Component, UpdateMethod, UpdateStep, Upload, VersionFault};
 
 /// Facts that need an entry in the catalogue and the installed versions.
 const COMPARED: [FactId; 5] = [
@@ -148,6 +148,11 @@ impl BmcReader<'_> {
             Ok(older) => {
                 self.add(older.map(|has| format!("{} is {has}, to be {}", component.name, component.version)));
                 vec![(Firmware::at_target.into(), older.is_none().into())]
+            }
+            // An update that ends with such a version has not brought the wanted one.
+            Err(fault @ VersionFault::Unordered { .. }) => {
+                self.add([fault.to_string()]);
+                vec![(Firmware::at_target.into(), false.into())]
             }
             Err(fault) => {
                 self.add([fault.to_string()]);
