@@ -8,6 +8,7 @@
 //! viewer    one who watches and types
 //! ```
 
+mod plain_text;
 mod program;
 mod session;
 mod sessions;

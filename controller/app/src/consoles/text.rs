@@ -1,6 +1,6 @@
 //! What is typed into a console, and what is recorded of it. Pure.
 
-use anstream::adapter::StripBytes;
+use super::plain_text::PlainText;
 
 /// Keeps `ipmitool` from taking `~` at the beginning of a line as its escape character.
 #[derive(Debug, Default)]
@@ -23,7 +23,7 @@ impl Tildes {
 /// Output on its way into a recording. Control sequences and characters can be split between reads.
 #[derive(Debug, Default)]
 pub(super) struct Unstored {
-    strip: StripBytes,
+    plain: PlainText,
     bytes: Vec<u8>,
 }
 
@@ -32,7 +32,9 @@ impl Unstored {
     const MAX_BYTES: usize = 256 << 10;
 
     pub(super) fn add(&mut self, output: &[u8]) {
-        self.strip.strip_next(output).for_each(|text| self.bytes.extend(text));
+        for byte in output {
+            self.plain.read(*byte, &mut self.bytes);
+        }
         self.bytes.drain(..self.bytes.len().saturating_sub(Self::MAX_BYTES));
     }
 
