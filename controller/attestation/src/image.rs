@@ -19,10 +19,11 @@ use crate::{
 };
 
 /// An `EV_SEPARATOR` event measures these bytes if the firmware has met no error.
-const SEPARATOR: &[u8] = &[0; 4];
+pub(crate) const SEPARATOR: &[u8] = &[0; 4];
+/// Most firmware measures this text before it starts a boot option.
+pub(crate) const CALLING_BOOT_OPTION: &[u8] = b"Calling EFI Application from Boot Option";
 /// Firmware measures these fixed values, which are no programs, into PCRs 2 and 4. The texts are `EV_EFI_ACTION`s.
-const MARKERS: [&[u8]; 3] =
-    [SEPARATOR, b"Calling EFI Application from Boot Option", b"Returning from EFI Application from Boot Option"];
+const MARKERS: [&[u8]; 3] = [SEPARATOR, CALLING_BOOT_OPTION, b"Returning from EFI Application from Boot Option"];
 /// These words end a command of iPXE.
 const COMMAND_SEPARATORS: [&str; 3] = ["||", "&&", ";"];
 /// The value of an iPXE variable may have at most this many bytes.

@@ -15,7 +15,7 @@ use types::measured_boot::{Bank, Digest, Expected, Program, Quoted};
 
 use crate::{
     event_log::{self, Event},
-    hash::{algorithm, algorithm_id},
+    hash::{algorithm, algorithm_id, hash},
     image,
     origin::Origin,
     quote::PcrValues,
@@ -80,11 +80,30 @@ fn has_served_kernel(events: &[Event<'_>], expected: &Expected) -> bool {
     event_log::of_pcr(events, PCR_APPLICATIONS).any(|event| expected.files.kernels.contains(&Digest::of(event.digest)))
 }
 
+/// Returns the number of events before the firmware turns to its boot options, or runs something from a disk.
+///
+/// Later applications count as from a disk, because some firmware logs a file without its device, and boot loaders log
+/// what they start in any way. Not every firmware announces a boot option, so the separator of PCR 4 counts too.
+fn end_of_firmware(events: &[Event<'_>], bank: Bank) -> usize {
+    let calling = hash(algorithm(bank), &[image::CALLING_BOOT_OPTION]);
+    let separator = hash(algorithm(bank), &[image::SEPARATOR]);
+    let is_end = |event: &Event<'_>| {
+        event.digest == calling
+            || event.pcr == PCR_APPLICATIONS && event.digest == separator
+            || Origin::from_event(event).is_disk
+    };
+    events.iter().position(is_end).unwrap_or(events.len())
+}
+
 /// Lists each program that needs approval once. The list ends one past the limit, so that the caller sees an excess.
 fn programs_to_approve(events: &[Event<'_>], bank: Bank, expected: &Expected) -> Vec<Program> {
     let mut seen = BTreeSet::new();
     let mut programs = Vec::new();
-    for event in PROGRAM_PCRS.into_iter().flat_map(|pcr| event_log::of_pcr(events, pcr)) {
+    let (of_firmware, of_boot_options) = events.split_at(end_of_firmware(events, bank));
+    let drivers = event_log::of_pcr(events, PCR_DRIVERS).map(|event| (event, false));
+    let built_in = event_log::of_pcr(of_firmware, PCR_APPLICATIONS).map(|event| (event, false));
+    let booted = event_log::of_pcr(of_boot_options, PCR_APPLICATIONS).map(|event| (event, true));
+    for (event, is_booted) in drivers.chain(built_in).chain(booted) {
         let is_new = seen.insert(event.digest);
         if !is_new {
             continue;
@@ -94,10 +113,43 @@ fn programs_to_approve(events: &[Event<'_>], bank: Bank, expected: &Expected) ->
             continue;
         }
         let origin = Origin::from_event(event);
-        programs.push(Program { digest, pcr: event.pcr, origin: origin.text, from_disk: origin.is_disk });
+        programs.push(Program { digest, pcr: event.pcr, origin: origin.text, from_disk: origin.is_disk || is_booted });
         if programs.len() > MAX_PROGRAMS {
             break;
         }
     }
     programs
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const EV_EFI_BOOT_SERVICES_APPLICATION: u32 = 0x8000_0003;
+    const HARD_DRIVE_NODE: [u8; 4] = [4, 1, 4, 0];
+
+    #[test]
+    fn an_application_without_a_device_is_firmware_only_before_the_boot_options() {
+        let on_disk = [&[0; 32][..], &HARD_DRIVE_NODE].concat();
+        for (pcr, measured, data, ends_firmware) in [
+            (4, image::CALLING_BOOT_OPTION, &[][..], true),
+            (5, image::CALLING_BOOT_OPTION, &[][..], true),
+            (4, image::SEPARATOR, &[][..], true),
+            (4, &b"shim"[..], &on_disk[..], true),
+            (7, image::SEPARATOR, &[][..], false),
+        ] {
+            let digest = hash(algorithm(Bank::Sha256), &[measured]);
+            let event_type = EV_EFI_BOOT_SERVICES_APPLICATION;
+            let events = [
+                Event { pcr: 4, event_type, digest: &[1; 32], data: &[] },
+                Event { pcr, event_type, digest: &digest, data },
+                Event { pcr: 2, event_type, digest: &[2; 32], data: &[] },
+                Event { pcr: 4, event_type, digest: &[3; 32], data: &[] },
+            ];
+            let programs = programs_to_approve(&events, Bank::Sha256, &Expected::default());
+            let [driver, first, .., last] = &programs[..] else { panic!("{programs:?}") };
+            assert!(!driver.from_disk && !first.from_disk, "{programs:?}");
+            assert_eq!(last.from_disk, ends_firmware, "{programs:?}");
+        }
+    }
 }

@@ -160,7 +160,7 @@ pub struct Program {
     pub pcr: u32,
     /// Where the log says it came from. The TPM does not prove that.
     pub origin: String,
-    /// Whether the log says that it came from a disk.
+    /// The log says that it came from a disk, or it is an application that ran as a boot option or after one.
     pub from_disk: bool,
 }
 

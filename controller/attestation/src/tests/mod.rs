@@ -161,11 +161,10 @@ fn needs_fixtures_a_dell_has_each_program_once_and_none_of_its_own_from_a_disk()
     let quoted = measured(&boot);
     assert_eq!((events.len(), quoted.log_fault), (159, None));
     assert_eq!(quoted.programs.iter().filter(|program| program.pcr == 2 && !program.from_disk).count(), 30);
-    assert!(
-        quoted.programs.iter().any(|program| program.origin.ends_with("System_Services.efi")),
-        "{:?}",
-        quoted.programs
-    );
+    for (file, from_disk) in [("System_Services.efi", false), ("shimx64.efi", true), ("grubx64.efi", true)] {
+        let program = quoted.programs.iter().find(|program| program.origin.ends_with(file)).unwrap();
+        assert_eq!(program.from_disk, from_disk, "{file}");
+    }
 }
 
 #[test]

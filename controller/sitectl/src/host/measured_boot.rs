@@ -20,7 +20,7 @@ pub(crate) struct BundleArgs {
     /// Name of the bundle [default: from its PCR 0]
     #[arg(long, value_parser = parse_name)]
     name: Option<String>,
-    /// Includes programs that came from a disk. A shell or a boot loader among them lets any code pass
+    /// Includes programs that came from a disk or another boot option. A shell or a boot loader among them lets any code pass
     #[arg(long)]
     with_disk_programs: bool,
 }
@@ -37,7 +37,7 @@ impl BundleArgs {
         let (programs, left_out): (Vec<_>, Vec<_>) =
             boot.programs.iter().partition(|program| self.with_disk_programs || !program.from_disk);
         for program in left_out {
-            terminal::warn(&format!("{} came from a disk, and is left out", program.origin));
+            terminal::warn(&format!("{} came from a disk or another boot option, and is left out", program.origin));
         }
         for program in programs.iter().filter(|program| program.is_new) {
             terminal::warn(&format!("{} is new since the last trusted boot of {host}", program.origin));
