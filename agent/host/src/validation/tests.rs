@@ -95,6 +95,47 @@ fn a_link_is_compared_with_the_lesser_of_its_ends_up_to_the_root() {
     assert_eq!(lines(&run(&machine, &order("pcie"))), expected);
 }
 
+#[test]
+fn a_listed_device_that_does_not_answer_fails() {
+    let host = Host::new();
+    gpu(&host, &[("0000:00:01.0", 0, 16), ("0000:01:00.0", 63, 63)]);
+    gpu(&host, &[("0000:00:02.0", 0, 16), ("0000:02:00.0", 0, 16)]);
+    gpu(&host, &[("0000:00:03.0", 0, 16), ("0000:03:00.0", 0, 255)]);
+    fs::write(host.path("sys/bus/pci/devices/0000:03:00.0/config"), [0xff; 64]).unwrap();
+    gpu(
+        &host,
+        &[("0000:00:04.0", 0, 16), ("0000:04:00.0", 63, 16), ("0000:05:01.0", 63, 16), ("0000:06:00.0", 63, 16)],
+    );
+    let expected = [
+        "0000:01:00.0 failed 0000:01:00.0 does not answer",
+        "0000:02:00.0 failed the link of 0000:02:00.0 has x0, and both ends x16",
+        "0000:03:00.0 failed 0000:03:00.0 does not answer",
+        "0000:06:00.0 failed 0000:04:00.0 does not answer",
+    ];
+    assert_eq!(lines(&run(&host.machine(|line| panic!("ran {line}")), &order("pcie"))), expected);
+}
+
+#[test]
+fn speed_is_judged_for_adapters_and_drives_but_not_for_gpus() {
+    let slow = |speed: &str| format!("failed the link of 0000:01:00.0 has {speed}, and both ends 32 GT/s");
+    for (class, current, of_slot, expected) in [
+        ("0x020700", "2.5 GT/s PCIe", "32.0 GT/s PCIe", slow("2.5 GT/s")),
+        ("0x010802", "8 GT/s", "64.0 GT/s PCIe", slow("8 GT/s")),
+        ("0x020000", "Unknown", "32.0 GT/s PCIe", slow("no known speed")),
+        ("0x020000", "16.0 GT/s PCIe", "16.0 GT/s PCIe", "passed".to_owned()),
+        ("0x030200", "2.5 GT/s PCIe", "32.0 GT/s PCIe", "passed".to_owned()),
+    ] {
+        let host = Host::new();
+        gpu(&host, &[("0000:00:01.0", 16, 16), ("0000:01:00.0", 16, 16)]);
+        host.write("sys/bus/pci/devices/0000:00:01.0/max_link_speed", of_slot);
+        for (file, value) in [("class", class), ("current_link_speed", current), ("max_link_speed", "32.0 GT/s PCIe")] {
+            host.write(&format!("sys/bus/pci/devices/0000:01:00.0/{file}"), value);
+        }
+        let results = run(&host.machine(|line| panic!("ran {line}")), &order("pcie"));
+        assert_eq!(lines(&results), [format!("0000:01:00.0 {expected}")]);
+    }
+}
+
 fn with_memory(mib: u64) -> Host {
     let host = Host::new();
     host.write("proc/meminfo", format!("MemTotal: {0} kB\nMemAvailable: {0} kB", mib << 10));
