@@ -36,6 +36,16 @@ tests:
     exp_samples:
     - {labels: '{alertname="HostsHeld",interlock="tenant"}', value: 1}
     - {labels: '{alertname="InterruptionsStopped"}', value: 1}
+- name: a host that stays in a circle pages
+  interval: 1m
+  input_series:
+  - {series: 'site_controller_active{job="site-controller",instance="a"}', values: 1x10}
+  - {series: site_controller_hosts_in_circles, values: 0 1x9}
+  promql_expr_test:
+  - expr: count by (alertname) (ALERTS{alertstate="firing"})
+    eval_time: 10m
+    exp_samples:
+    - {labels: '{alertname="HostsInCircles"}', value: 1}
 - name: hosts with SuppressExternalAlerting page nobody
   interval: 1m
   input_series:

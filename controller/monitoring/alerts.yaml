@@ -101,6 +101,14 @@ groups:
       runbook_url: file:///usr/share/doc/site-controller/docs/alerts.md#hostsabovetimelimit
       summary: "{{ $value }} hosts are over the time limit of {{ $labels.state }}"
       description: "`sitectl host list --above-limit` lists them, and `sitectl host explain HOST` says why."
+  - alert: HostsInCircles
+    expr: site_controller_hosts_in_circles > 0
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      runbook_url: file:///usr/share/doc/site-controller/docs/alerts.md#hostsincircles
+      summary: "{{ $value }} hosts go round in a circle of states"
+      description: "`sitectl host list --alert StateCircle` lists them, and `sitectl host explain HOST` names the rules."
   - alert: HostsWithheld
     expr: (site_controller_hosts_withheld - site_controller_hosts_withheld_suppressed or site_controller_hosts_withheld) > 0
     for: 1h

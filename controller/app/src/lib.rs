@@ -17,6 +17,7 @@
 //! rule_packs              the active rules, canaries, replays, and queries to them
 //! state_map               draws the states, with the hosts in each
 //! status                  what people are told about a host
+//! periodic_work           which moves of free hosts can wait for their turn
 //! interlocks              what no rule can do to a tenant
 //! facts                   the snapshot that rules read, from records
 //! act                     actions: rows, BMCs, the journal
@@ -60,6 +61,7 @@ pub mod management;
 pub mod management_dhcp;
 pub mod network;
 pub mod ops;
+mod periodic_work;
 pub mod reconcile;
 pub mod rollout;
 pub mod rule_packs;
@@ -93,7 +95,7 @@ pub use site::Site;
 pub use site_file::{SiteFile, SiteFileError, SpecFault, check_hosts, read_security_group};
 pub use state_map::{MapLayout, MapScope, StateCount, StateCounts, StateMap};
 pub use status::{dpu_health, explanation, pending, trouble};
-pub use status::{explanation::explanation, trouble::Trouble};
+pub use status::{explanation::explanation, lasting_counters::lasting_counters, trouble::Trouble};
 
 /// The released name of [`infiniband`].
 pub mod fabric {

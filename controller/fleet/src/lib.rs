@@ -43,7 +43,7 @@ pub use config::{
 pub use ids::{ExtensionServiceId, IbPartitionId, InstanceId, VpcId, VpcPrefixId};
 pub use natural_order::natural_key;
 pub use records::{
-    Action, ActionResult, ActionStatus, Address, AddressPool, AppliedReport, ApplyMode, DPU_MAC, Dpu,
+    Action, ActionResult, ActionStatus, Address, AddressPool, AppliedReport, ApplyMode, CIRCLE_SOURCE, DPU_MAC, Dpu,
     DpuLifecycleState, DpuNumbers, Event, EventKind, ExtensionService, FailureRecord, Finding, FindingId, HELD_SOURCE,
     HOST_MAC, HeldVersions, Host, HostRecord, Instance, InstanceInterface, InstanceServices, LabelError, Labels,
     LifecycleState, MachineAddress, NamedOrigin, NetworkUpdate, NewDpu, NewHost, NumberPool, OOB_MACS, Observation,

@@ -23,6 +23,7 @@ pub(crate) fn text(answer: &Explanation, now: SystemTime) -> String {
         ("unallocatable", answer.withheld.clone()),
         ("action", answer.action_error.clone()),
         ("boots", answer.boots.as_ref().map(boot_choice).unwrap_or_default()),
+        ("counters", app::explanation::counters_in_words(answer)),
         ("rules", format!("{:.12}{canary}", answer.pack_hash)),
     ])];
     if !answer.work.is_empty() {

@@ -26,7 +26,9 @@ pub(crate) use csv_rows::csv;
 
 use std::time::SystemTime;
 
-use proto::site::{Act, HostBmcsRequest, HostDetail, HostEvent, HostHistoryRequest, HostRef, LabelHostRequest};
+use proto::site::{
+    Act, HostBmcsRequest, HostDetail, HostEvent, HostHistoryRequest, HostRef, LabelHostRequest, ResetCounterRequest,
+};
 
 use self::columns::labels;
 use crate::{
@@ -108,6 +110,8 @@ pub(crate) enum HostCommand {
         /// Machine id or name
         host: String,
     },
+    /// Sets the fault of one part aside until it ends; needs --reason
+    WaiveFault(sensors::WaiveFaultArgs),
     /// Reads the event logs of a host's BMC, newest first
     Log {
         /// Machine id or name
@@ -148,6 +152,13 @@ pub(crate) enum HostCommand {
     },
     /// Leaves a test out of a host's further validations; needs --reason
     WaiveTest(validations::WaiveArgs),
+    /// Sets a counter that the rules keep for good to 0
+    ResetCounter {
+        /// Machine id or name
+        host: String,
+        /// Name of the counter, as `host explain` shows it
+        counter: String,
+    },
     /// Requests a change in the host's lifecycle, e.g. `decommission`; the rules decide if and when
     Request(request::RequestArgs),
     /// Turns a host on or off, power-cycles it, or restarts its BMC
@@ -228,6 +239,7 @@ pub(crate) async fn run(command: HostCommand, mut controller: Controller, format
         HostCommand::Sensors { host } => {
             format.answer(&site.get_host_sensors(HostRef { host }).await.map_err(failure)?.into_inner(), sensors::text)
         }
+        HostCommand::WaiveFault(waiver) => waiver.run(controller, format).await,
         HostCommand::Log { host } => {
             format.answer(&site.get_host_bmc_log(HostRef { host }).await.map_err(failure)?.into_inner(), sensors::log)
         }
@@ -253,6 +265,11 @@ pub(crate) async fn run(command: HostCommand, mut controller: Controller, format
         HostCommand::Validations { host } => format
             .answer(&site.list_validations(HostRef { host }).await.map_err(failure)?.into_inner(), validations::text),
         HostCommand::WaiveTest(waiver) => waiver.run(controller, format).await,
+        HostCommand::ResetCounter { host, counter } => {
+            let text = format!("{counter} of {host} is 0");
+            site.reset_counter(ResetCounterRequest { host, counter }).await.map_err(failure)?;
+            format.answer(&serde_json::json!({}), |_| text)
+        }
         HostCommand::Power(power) => power.run(controller, format).await,
         HostCommand::Restore { host } => {
             let text = format!("{host} can be added again, or returns at the next start if the site file has it");

@@ -208,6 +208,7 @@ fn attention(registry: &mut Registry, counters: &ReconcileCounters, stats: &Site
     let help = "Hosts that need attention, by trouble; a host counts under each that it has";
     registry.register("hosts_in_trouble", help, family(troubles.into(), |trouble| OfTrouble { trouble }));
     registry.register("hosts_withheld", "Hosts that are free but cannot be allocated", gauge(count(Trouble::Withheld)));
+    registry.register("hosts_in_circles", "Hosts that go round in a circle of states", gauge(hosts.in_circles));
     let help = "Unallocatable hosts that have an alert with SuppressExternalAlerting";
     registry.register("hosts_withheld_suppressed", help, gauge(hosts.unallocatable_suppressed));
     let help = "DPUs that do not report, on hosts that have an alert with SuppressExternalAlerting";

@@ -101,6 +101,10 @@ pub(crate) struct Arm {
     pub(crate) notes: Vec<(Arc<str>, String)>,
     pub(crate) cause: Option<Arc<str>>,
     pub(crate) clears_failure: bool,
+    /// Why the arm may interrupt tenants unasked, if the pack declares that.
+    pub(crate) may_interrupt: Option<Arc<str>>,
+    /// Why the arm may decommission or delete free hosts unasked, if the pack declares that.
+    pub(crate) may_retire: Option<Arc<str>>,
 }
 
 /// What an arm does.
@@ -134,6 +138,15 @@ pub(crate) struct Gate {
 pub(crate) struct Retained {
     pub(crate) name: Arc<str>,
     pub(crate) within: Vec<Arc<str>>,
+    /// It survives every move. Only a counter can.
+    pub(crate) for_good: bool,
+}
+
+impl Retained {
+    /// True if the value survives a move to this state.
+    pub(crate) fn is_kept_in(&self, state: &StatePath) -> bool {
+        self.for_good || self.within.iter().any(|prefix| state.is_within(prefix))
+    }
 }
 
 impl Pack {
@@ -268,6 +281,17 @@ impl Pack {
     /// Names of the classifications that the pack declares.
     pub fn classifications(&self) -> impl Iterator<Item = &str> {
         self.classifications.iter().map(|name| &**name)
+    }
+
+    /// Returns the names of the counters that the pack keeps for good.
+    pub fn lasting_counters(&self) -> impl Iterator<Item = &str> {
+        self.counters.iter().filter(|counter| counter.for_good).map(|counter| &*counter.name)
+    }
+
+    /// True if the pack declares a counter of this name.
+    #[must_use]
+    pub fn has_counter(&self, name: &str) -> bool {
+        self.counters.iter().any(|counter| *counter.name == *name)
     }
 
     /// How many states, arms and gates there are.

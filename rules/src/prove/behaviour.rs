@@ -3,7 +3,7 @@
 use std::{collections::BTreeMap, sync::Arc};
 
 use super::{
-    effect::Effect,
+    effect::{Effect, names_tenant},
     encode::{Encoder, Hosts, Subject, bind},
     logic::{Atom, Bit, NO, YES},
     operators::Answer,
@@ -14,6 +14,7 @@ use crate::ir::{
     expr::Query,
     guard::Guard,
     health::Source,
+    invariant::Invariant,
     pack::{Arm, DeclaredState, Retained, Verb, targets},
     snapshot::{Dpu, Host, Instance},
     view::{Prevented, TenantState},
@@ -29,6 +30,13 @@ pub(super) struct Taken<'a> {
     pub(super) is_for_dpu: bool,
 }
 
+impl Taken<'_> {
+    /// True if the arm's actions go to DPUs instead of the host.
+    pub(super) fn acts_on_dpus(&self) -> bool {
+        self.is_for_dpu || self.arm.select.is_some()
+    }
+}
+
 pub(super) struct Behaviour<'a> {
     pub(super) state: &'a DeclaredState,
     pub(super) of_host: Encoder<'a>,
@@ -39,6 +47,10 @@ pub(super) struct Behaviour<'a> {
     errors: [Bit; 2],
     /// An instance can arrive.
     pub(super) takes_instance: Bit,
+    /// For each arm by its number, the hosts that get no further.
+    stops: BTreeMap<usize, Bit>,
+    /// The same for free hosts that get an instance.
+    stops_with_instance: BTreeMap<usize, Bit>,
 }
 
 impl<'a> Behaviour<'a> {
@@ -47,17 +59,50 @@ impl<'a> Behaviour<'a> {
         let moves = |one: &Self| {
             logic.any(one.taken.iter().filter(|taken| !matches!(taken.arm.verb, Verb::Wait(_))).map(|taken| taken.when))
         };
-        if !state.of_dpu && state.reads.facts.iter().any(|fact| fact.id == Instance::present) {
-            let would_move = moves(&Self::decisions(subject, state, Hosts::WithInstance));
-            own.takes_instance = logic.all([!logic.holds(Instance::present), !moves(&own), !own.errors[0], would_move]);
+        let reads_instance =
+            state.reads.facts.iter().any(|fact| [Instance::present, Instance::tenant].contains(&fact.id));
+        if !state.of_dpu && reads_instance {
+            let free = Self::decisions(subject, state, Hosts::WithoutTenant);
+            let allocated = Self::decisions(subject, state, Hosts::WithInstance);
+            own.takes_instance =
+                logic.all([!logic.holds(Instance::present), !moves(&free), !free.errors[0], moves(&allocated)]);
+            own.stops_with_instance = allocated.stops;
         }
         own
+    }
+
+    /// Returns the hosts for which an arm has the last word on an effect.
+    pub(super) fn ends_at(&self, arm: usize, effect: &Effect) -> Bit {
+        let stops = self.stops.get(&arm).copied().unwrap_or(NO);
+        match self.stops_with_instance.get(&arm) {
+            Some(with_instance) if *effect == Effect::Allocatable => self.of_host.logic.or(stops, *with_instance),
+            _ => stops,
+        }
+    }
+
+    /// Returns for which hosts an invariant's conditions hold.
+    pub(super) fn conditions(&self, invariant: &Invariant, is_allocation: bool, is_for_dpu: bool) -> Answer {
+        if is_allocation && names_tenant(invariant) {
+            let allocated = Encoder::new(self.of_host.subject, self.state, Hosts::WithInstance);
+            return allocated.conditions(&invariant.conditions, UNBOUND);
+        }
+        let (encoder, bound) = self.encoder(is_for_dpu);
+        encoder.conditions(&invariant.conditions, bound)
     }
 
     fn decisions(subject: Subject<'a>, state: &'a DeclaredState, hosts: Hosts) -> Self {
         let (logic, of_host) = (subject.logic, Encoder::new(subject, state, hosts));
         let of_dpu = (state.of_dpu && !state.barrier).then(|| Encoder::new(subject, state, Hosts::WithDpuInState));
-        let mut all = Self { state, of_host, of_dpu, taken: Vec::new(), errors: [NO; 2], takes_instance: NO };
+        let mut all = Self {
+            state,
+            of_host,
+            of_dpu,
+            taken: Vec::new(),
+            errors: [NO; 2],
+            takes_instance: NO,
+            stops: BTreeMap::new(),
+            stops_with_instance: BTreeMap::new(),
+        };
         let own = all.run(&state.any_arms, YES, false);
         if !state.of_dpu {
             all.run(&state.arms, own, false);
@@ -111,6 +156,8 @@ impl<'a> Behaviour<'a> {
             };
             let errors = &mut self.errors[usize::from(is_for_dpu)];
             *errors = logic.any([*errors, error, logic.and(here, applies.error)]);
+            let stops = self.stops.entry(number).or_insert(NO);
+            *stops = logic.or(*stops, logic.and(here, !goes_on));
             here = logic.and(here, goes_on);
         }
         here
@@ -140,8 +187,9 @@ impl<'a> Behaviour<'a> {
             open = logic.and(open, answer.no);
         }
         if self.takes_instance != NO {
+            let free = Encoder::new(self.of_host.subject, self.state, Hosts::WithoutTenant);
             let is_offered =
-                logic.all([self.takes_instance, !logic.holds(Host::cleaning_due), self.allows(Prevented::Allocation)]);
+                logic.all([self.takes_instance, !logic.holds(Host::cleaning_due), free.allows(Prevented::Allocation)]);
             all.push((Effect::Allocatable, is_offered, &self.state.place, false));
         }
         all.retain(|(_, when, ..)| *when != NO);
@@ -150,16 +198,6 @@ impl<'a> Behaviour<'a> {
 
     fn view(&self, guard: &Guard) -> Answer {
         self.of_host.guard(guard, UNBOUND)
-    }
-
-    fn alert(&self, probe: Option<Arc<str>>, class: Option<Arc<str>>) -> Answer {
-        let report = self.of_host.subject.pack.views.judged_by;
-        report.map_or(Answer::of(NO), |report| self.of_host.search(report, None, &Query::Has { probe, class }, UNBOUND))
-    }
-
-    fn allows(&self, what: Prevented) -> Bit {
-        let classes = self.of_host.subject.pack.views.prevents.iter().filter(|(prevented, _)| *prevented == what);
-        self.of_host.logic.all(classes.map(|(_, class)| self.alert(None, Some(Arc::clone(class))).no))
     }
 
     /// All that can be seen of the state. `alerts` are the questions to the report that hosts are judged by.
@@ -191,11 +229,13 @@ impl<'a> Behaviour<'a> {
         }
         for effect in alerts {
             match effect {
-                Effect::Alert(probe, class) => add(effect.clone(), self.alert(probe.clone(), class.clone()).yes),
+                Effect::Alert(probe, class) => {
+                    add(effect.clone(), self.of_host.alert(probe.clone(), class.clone()).yes)
+                }
                 _ => Prevented::ALL
                     .into_iter()
                     .filter(|what| *effect == Effect::Allows(what.name()))
-                    .for_each(|what| add(effect.clone(), self.allows(what))),
+                    .for_each(|what| add(effect.clone(), self.of_host.allows(what))),
             }
         }
         all
@@ -209,11 +249,7 @@ impl<'a> Behaviour<'a> {
         }
         let states = targets(arm, pack).into_iter().filter_map(|target| pack.states.get(target));
         let kept = |all: &'a [Retained], state: &DeclaredState| {
-            let mut names: Vec<_> = all
-                .iter()
-                .filter(|one| one.within.iter().any(|group| state.path.is_within(group)))
-                .map(|one| &one.name)
-                .collect();
+            let mut names: Vec<_> = all.iter().filter(|one| one.is_kept_in(&state.path)).map(|one| &one.name).collect();
             names.sort();
             names
         };
@@ -239,6 +275,18 @@ impl<'a> Behaviour<'a> {
             }));
         }
         all
+    }
+}
+
+impl Encoder<'_> {
+    fn alert(&self, probe: Option<Arc<str>>, class: Option<Arc<str>>) -> Answer {
+        let report = self.subject.pack.views.judged_by;
+        report.map_or(Answer::of(NO), |report| self.search(report, None, &Query::Has { probe, class }, UNBOUND))
+    }
+
+    fn allows(&self, what: Prevented) -> Bit {
+        let classes = self.subject.pack.views.prevents.iter().filter(|(prevented, _)| *prevented == what);
+        self.logic.all(classes.map(|(_, class)| self.alert(None, Some(Arc::clone(class))).no))
     }
 }
 

@@ -3,36 +3,74 @@
 //!
 //! ```text
 //! term        the unknowns of a host, and the statements about them
-//! logic       formulas over those statements
+//! bit, logic  formulas over those statements
+//! lists, texts   how statements about one list, or about the parts of one text, depend on each other
 //! solver      whether a formula can hold, and what that takes
 //! operators   operators on terms
 //! encode      guards as formulas
 //! health      questions to health reports as formulas
 //! effect      what rules can make happen, and what the real evaluator makes happen to one host
 //! behaviour   when each of that happens in a state
+//! conditions  the conditions of the interlocks as formulas
+//! tenancy     when the controller changes what it remembers of a tenant
 //! memory      the states that a host can reach, with what is remembered between them
 //! sketch      a host as a test case
+//! values, members   its facts and its lists
+//! doubt       why none was found
 //! witness     a host for which a formula holds, confirmed by the real evaluator
+//! circles     a host that goes round the same states while its facts stay as they are
+//! source, edits   the lines in which two packs differ
+//! violation   the way to a forbidden effect, and the edit on it
+//! vacuity     invariants that can never apply
+//! change, declared, comparison   what can differ between two packs
+//! blame       the edit that causes each difference
+//! onward, later, new_harms   what a new move leads to
 //! invariants, compare   the two questions
+//! harms       whether a pack can do what the interlocks forbid
 //! ```
 //!
 //! Every real host satisfies some assignment of the statements. So "cannot hold" is certain, while "can hold" counts only
 //! with a host that the real evaluator confirms.
 
 mod behaviour;
+mod bit;
+mod blame;
+mod change;
+mod circles;
 mod compare;
+mod comparison;
+mod conditions;
+mod declared;
+mod doubt;
+mod edits;
 mod effect;
 mod encode;
+mod harms;
 mod health;
+mod inherited;
 mod invariants;
+mod later;
+mod lists;
 mod logic;
+mod members;
 mod memory;
+mod new_harms;
+mod onward;
 mod operators;
 mod sketch;
 mod solver;
+mod source;
+mod tenancy;
 mod term;
+mod texts;
+mod vacuity;
+mod values;
+mod violation;
 mod witness;
 
-pub use compare::{Comparison, Consequence, Sameness, compare};
+pub use compare::compare;
+pub use comparison::{Cause, Comparison, Consequence, Sameness};
 pub use effect::ImpactOf;
-pub use invariants::{Proof, Verdict, Violation};
+pub use harms::{HarmProof, HarmSite, Safety};
+pub use invariants::{Proof, Verdict};
+pub use violation::{Violation, WayStep};

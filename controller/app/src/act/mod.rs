@@ -35,13 +35,13 @@ pub(crate) use journal::{Journal, PriorRun, await_results};
 pub use journal_entry::{JournalEntry, Step};
 pub(crate) use journal_entry::{RESTART_DPU, RESTART_HOST};
 pub(crate) use registry::{
-    ActionSpec, FIND_SKU_MATCH, Kind, PREPARE_SEGMENTS, REMOVE_SEGMENTS, SUPPRESS_BMC_DHCP, SUPPRESS_OOB_DHCP, Work,
+    ActionSpec, FIND_SKU_MATCH, Kind, PREPARE_SEGMENTS, REMOVE_SEGMENTS, SUPPRESS_BMC_DHCP, SUPPRESS_OOB_DHCP,
     is_latest_suppression, is_suppression, known_actions, spec_of_task,
 };
 pub use registry::{is_for_service, service_action_names, spec};
 pub use remote::Progress;
 pub(crate) use remote::{BmcContext, NewPasswords, Remote, relock_due_since};
-pub(crate) use rows::Rows;
+pub(crate) use rows::{RULES, Rows};
 pub(crate) use target::{is_of_dpu, machines};
 pub(crate) use work::{WorkFault, end_work_of, expire_work, withdraw_work, work_has_failed, work_is_done};
 pub use work::{check_report, lease, origin_of};

@@ -14,7 +14,7 @@ use super::{
 };
 
 /// Who decides, in the history of instances.
-const RULES: &str = "the rules";
+pub(crate) const RULES: &str = "the rules";
 
 /// Rows that change with the commit of a decision.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -145,6 +145,8 @@ impl Rows {
                 }
             }
             Self::ClearRequest(kind) => drop(tx.remove_request(&host.id, kind).await?),
+            // Without a request no new system boots, so the call home of the running one still counts.
+            Self::BeginReinstallation if record.request(RequestKind::CustomIpxe).is_none() => {}
             Self::BeginReinstallation => {
                 tx.remove_request(&host.id, RequestKind::CustomIpxe).await?;
                 let request = record.request(RequestKind::CustomIpxe);

@@ -38,7 +38,14 @@ pub(super) struct Move<'a> {
 impl Move<'_> {
     /// The transition, made at `now`.
     pub(super) fn transition(&self, now: Timestamp) -> Transition {
-        let LifecycleState { state, dpus, counters, notes, failure, .. } = life_after(&self.record.life, self.go, now);
+        let LifecycleState { state, dpus, mut counters, notes, failure, .. } =
+            life_after(&self.record.life, self.go, now);
+        // A counter that these rules do not declare may be one that other rules keep for good.
+        for (name, value) in &self.record.life.counters {
+            if !self.active.of(self.record).has_counter(name) {
+                counters.insert(name.clone(), *value);
+            }
+        }
         Transition {
             to: state,
             dpus,
@@ -57,11 +64,13 @@ impl Move<'_> {
         let read = self.record.life.version;
         // The clock can go backwards, but a host's versions must not.
         let now = Timestamp::now().max(Timestamp::from_micros(read.micros().saturating_add(1)));
-        let (transition, changes) = (self.transition(now), row_changes(actions));
+        let mut transition = self.transition(now);
+        let changes = row_changes(actions);
         let mut tx = store.write_batched().await?;
         if !changes.is_empty() {
             check_preconditions(&mut tx, self.record).await?;
         }
+        apply_resets(&mut tx, self.record, &mut transition.counters).await?;
         tx.commit_transition(host, read, &transition, now).await?;
         // Rules are activated in a transaction of their own, so not before this one ends.
         if self.active.replaced_since(self.record, self.pack_hash) {
@@ -120,6 +129,31 @@ pub(super) fn life_after(life: &LifecycleState, go: &Go, now: Timestamp) -> Life
         notes: go.notes.clone(),
         failure,
         outcome: Outcome::default(),
+    }
+}
+
+/// Corrects the counters that were decided on `record` if an operator has reset one since. A reset leaves the state's
+/// version as it is, so the commit would otherwise undo it.
+pub(super) async fn apply_resets(
+    tx: &mut Tx,
+    record: &HostRecord,
+    decided: &mut BTreeMap<String, i64>,
+) -> Result<(), StoreError> {
+    if !record.life.counters.is_empty() {
+        subtract_resets(decided, &record.life.counters, &tx.life(&record.host.id).await?.counters);
+    }
+    Ok(())
+}
+
+/// Of a counter that was read and is no longer stored, only what the decision has added remains.
+fn subtract_resets(decided: &mut BTreeMap<String, i64>, read: &BTreeMap<String, i64>, stored: &BTreeMap<String, i64>) {
+    for (name, before) in read {
+        if !stored.contains_key(name)
+            && let Some(after) = decided.remove(name)
+            && after > *before
+        {
+            decided.insert(name.clone(), after - before);
+        }
     }
 }
 
@@ -227,7 +261,12 @@ pub(super) fn waiting(current: &LifecycleState, wait: &Wait, now: Timestamp) -> 
 
 /// What to store for a host that waits for a service; `None` if nothing has changed.
 pub(super) fn staying(current: &LifecycleState, reason: &str, now: Timestamp) -> Option<LifecycleState> {
-    let next = LifecycleState { outcome: outcome(current, OutcomeKind::Wait, reason, "", now), ..current.clone() };
+    staying_at(current, reason, "", now)
+}
+
+/// The same for a host that waits at a gate of the controller's own.
+pub(super) fn staying_at(current: &LifecycleState, reason: &str, gate: &str, now: Timestamp) -> Option<LifecycleState> {
+    let next = LifecycleState { outcome: outcome(current, OutcomeKind::Wait, reason, gate, now), ..current.clone() };
     (next != *current).then_some(next)
 }
 
@@ -275,6 +314,17 @@ mod tests {
 
     fn step(dpu: &str, to: Option<&str>) -> DpuStep {
         DpuStep { dpu: dpu.into(), to: to.map(Into::into), reason: None, actions: vec![], counters: None, notes: None }
+    }
+
+    #[test]
+    fn a_decision_does_not_undo_a_reset_that_came_between() {
+        let counters = |all: &[(&str, i64)]| -> BTreeMap<String, i64> {
+            all.iter().map(|(name, value)| ((*name).to_owned(), *value)).collect()
+        };
+        let read = counters(&[("reset", 3), ("reset_and_counted", 3), ("counted", 3)]);
+        let mut decided = counters(&[("reset", 3), ("reset_and_counted", 4), ("counted", 4)]);
+        subtract_resets(&mut decided, &read, &counters(&[("counted", 3)]));
+        assert_eq!(decided, counters(&[("reset_and_counted", 1), ("counted", 4)]));
     }
 
     #[test]

@@ -18,6 +18,7 @@ use super::{
     counters::ReconcileEvent,
     observe::BmcQuery,
     permits::Permit,
+    retirement,
     schedule::Evaluated,
 };
 use crate::{
@@ -31,6 +32,9 @@ const AFTER_ACTION: Duration = Duration::from_secs(1);
 
 /// A host that waits for its DPUs after a start is evaluated again this often: a repeated report is no event.
 const DPU_POLL: Duration = Duration::from_secs(2);
+
+/// A host whose periodic work waits asks for its turn this often.
+const TURN_POLL: Duration = Duration::from_secs(60);
 
 /// Shortest time until a host with a failed action is evaluated again.
 const MIN_RETRY_DELAY: Duration = Duration::from_millis(10);
@@ -103,6 +107,17 @@ impl Evaluation<'_> {
                 Ok(Evaluated::Stays(Some(DPU_POLL)))
             }
         }
+    }
+
+    /// Keeps a host whose periodic work has to wait where it is. Overdue work is an error, so that operators see it.
+    pub(super) async fn put_off(&self, reason: &str, is_overdue: bool) -> Result<Evaluated, StoreError> {
+        let gate = fleet::Outcome::PERIODIC_WORK_GATE;
+        if is_overdue {
+            return self.stay_with_error(reason, gate, false, Some(TURN_POLL)).await;
+        }
+        self.context.counters.count(ReconcileEvent::Wait);
+        self.store(commit::staying_at(&self.record.life, reason, gate, Timestamp::now())).await?;
+        Ok(Evaluated::Stays(Some(TURN_POLL)))
     }
 
     async fn go(&self, go: &Go) -> Result<Evaluated, StoreError> {
@@ -192,7 +207,13 @@ impl Evaluation<'_> {
         fallbacks: &[Fallback],
         why: String,
     ) -> Result<Evaluated, StoreError> {
-        self.commit(&self.rules.fall_back(self.snapshot, decision, fallbacks), why).await
+        let go = self.rules.fall_back(self.snapshot, decision, fallbacks);
+        if let Some(hold) =
+            Box::pin(retirement::admit(self.context, self.record, self.rules, &Decision::Go(go.clone()))).await?
+        {
+            return self.refuse(&Refusal::Held(hold)).await;
+        }
+        self.commit(&go, why).await
     }
 
     async fn commit(&self, go: &Go, reason: String) -> Result<Evaluated, StoreError> {
@@ -323,8 +344,9 @@ impl Evaluation<'_> {
 
     /// Stores what changed for a host that stays. If it was moved meanwhile, the next evaluation stores its state.
     async fn store(&self, next: Option<LifecycleState>) -> Result<(), StoreError> {
-        let Some(next) = next else { return Ok(()) };
+        let Some(mut next) = next else { return Ok(()) };
         let mut tx = self.context.store.write_batched().await?;
+        commit::apply_resets(&mut tx, self.record, &mut next.counters).await?;
         tx.store_stay(&self.record.host.id, &next).await?;
         match tx.commit().await {
             Err(StoreError::Conflict { .. }) => Ok(()),

@@ -7,6 +7,7 @@ use fleet::HostRecord;
 use rules::{Purpose, RuleSet, Snapshot, StatePath};
 use types::Timestamp;
 
+use super::circles;
 use crate::{
     rule_packs::{Blocker, unallocatable},
     status::{
@@ -30,6 +31,7 @@ pub(super) struct Observed {
     /// Nobody is paged about the alert that makes it unallocatable.
     is_blocker_suppressed: bool,
     silent_dpus: u64,
+    is_in_circle: bool,
 }
 
 impl Observed {
@@ -52,6 +54,7 @@ impl Observed {
                     .flat_map(|report| &report.alerts)
                     .any(suppresses),
             is_blocker_suppressed: matches!(&blocker, Some(Blocker::Alert(alert, _)) if suppresses(alert)),
+            is_in_circle: circles::report(record).is_some(),
             silent_dpus: silent_dpus(record, rules, Timestamp::from_micros(snapshot.now)),
         })
     }
@@ -71,6 +74,8 @@ pub struct HostGauges {
     pub unallocatable_suppressed: u64,
     /// DPUs that do not report, and about whose hosts nobody is paged.
     pub silent_dpus_suppressed: u64,
+    /// These hosts go round in a circle of states.
+    pub in_circles: u64,
 }
 
 impl HostGauges {
@@ -78,6 +83,7 @@ impl HostGauges {
         let mut gauges = Self::default();
         for host in hosts {
             let suppressed = u64::from(host.is_suppressed);
+            gauges.in_circles += u64::from(host.is_in_circle);
             gauges.silent_dpus_suppressed += suppressed * host.silent_dpus;
             for trouble in host.conditions.troubles(now).filter(|trouble| *trouble != Trouble::Error) {
                 *gauges.troubles.entry(trouble).or_default() += 1;

@@ -14,10 +14,10 @@
 //! 4. The rules decide, and [`intents`] lists what the decision would do.
 //! 5. [`permit_all`] checks the intents, reads the BMCs whose identity is due, checks again, and counts an interruption.
 
-use fleet::{FindingId, HostRecord, Outcome, OutcomeKind, RequestKind, Transition};
+use fleet::{Finding, FindingId, HostRecord, Outcome, OutcomeKind, RequestKind, Transition};
 use proto::MachineId;
-use rules::{Action, Decision, DpuStep, RuleSet, Snapshot};
-use store::{Author, Store, StoreError};
+use rules::{Action, Decision, Deeds, DpuStep, RuleSet, Snapshot, StatePath};
+use store::{Author, Store, StoreError, Tx};
 use tracing::{error, warn};
 use types::Timestamp;
 
@@ -27,8 +27,9 @@ use crate::{
     bmc_identity,
     interlocks::{
         Cause, Circumstances, Hold, Intent, Interlock, Permitted, Refusal, Tenancy, check, is_doubt_settled,
-        tenant_hold,
+        tenant_hold, tenant_system,
     },
+    status::lasting_counters::lasting_counters,
 };
 
 /// Returns what a decision would do. Actions that are done, or that a service is doing, are left out.
@@ -39,7 +40,7 @@ pub(super) fn intents(
     decision: &Decision,
     now: Timestamp,
 ) -> Vec<Intent> {
-    let intent = |action: &Action, step: &Step| {
+    let intent = |deeds: &Deeds<'_>, action: &Action, step: &Step| {
         let spec = act::spec(&action.name)?;
         let is_begun = match Journal::new(store, record, spec, action, step).prior_run(now) {
             PriorRun::Done => spec.rows().is_none(),
@@ -49,20 +50,33 @@ pub(super) fn intents(
         if is_begun {
             return None;
         }
-        Some(Intent::action(record, rules, spec, action, step, now))
+        Some(Intent::action(record, deeds, spec, action, step, now))
     };
-    let intents_of = |step: Step, actions: &[Action], dpus: &[DpuStep]| {
-        let mut intents: Vec<_> = actions.iter().filter_map(|action| intent(action, &step)).collect();
+    let of_step = |step: Step, to: Option<&StatePath>, actions: &[Action]| {
+        let deeds = Deeds::new(rules, &record.life.state, to, actions);
+        let mut intents = Vec::new();
+        for action in actions {
+            let Some(intent) = intent(&deeds, action, &step) else { continue };
+            if deeds.decommissions_by(action) {
+                intents.push(Intent::decommissioning_by(&intent));
+            }
+            intents.push(intent);
+        }
+        intents.extend(deeds.of_moves().into_iter().map(|(deed, _)| Intent::movement(deed)));
+        intents
+    };
+    let intents_of = |to: Option<&StatePath>, actions: &[Action], dpus: &[DpuStep]| {
+        let mut intents = of_step(Step::host(to), to, actions);
         for dpu in dpus {
-            intents.extend(dpu.actions.iter().filter_map(|action| intent(action, &Step::dpu(dpu.to.as_ref()))));
+            intents.extend(of_step(Step::dpu(dpu.to.as_ref()), dpu.to.as_ref(), &dpu.actions));
         }
         intents
     };
     match decision {
-        Decision::Go(go) => intents_of(Step::host(Some(&go.to)), &go.actions, &go.dpus),
-        Decision::Wait(wait) => intents_of(Step::host(None), &wait.actions, &wait.dpus),
+        Decision::Go(go) => intents_of(Some(&go.to), &go.actions, &go.dpus),
+        Decision::Wait(wait) => intents_of(None, &wait.actions, &wait.dpus),
         Decision::Delete(delete) => {
-            let mut intents = intents_of(Step::host(None), &delete.actions, &[]);
+            let mut intents = intents_of(None, &delete.actions, &[]);
             intents.push(Intent::deletion());
             intents
         }
@@ -77,7 +91,7 @@ pub(super) async fn permit_all(
     permit: &Permit,
     record: &HostRecord,
     intents: &[Intent],
-    circumstances: &Circumstances,
+    circumstances: &Circumstances<'_>,
 ) -> Result<Result<(), Refusal>, StoreError> {
     let mut verdict = check_all(record, intents, circumstances);
     let may_read_bmcs = match &verdict {
@@ -110,7 +124,7 @@ pub(super) async fn permit_all(
 fn check_all(
     record: &HostRecord,
     intents: &[Intent],
-    circumstances: &Circumstances,
+    circumstances: &Circumstances<'_>,
 ) -> Result<Option<&'static str>, Refusal> {
     let mut to_count = None;
     for intent in intents {
@@ -156,27 +170,17 @@ async fn count_interruption(
     Ok(if is_stopped { Err(Refusal::Held(Hold { action, cause: Cause::BudgetUsedUp })) } else { Ok(()) })
 }
 
-/// True if the settings exempt all rules that act in the host's decision from the budget.
-pub(super) fn is_exempt(context: &Context, rules: &RuleSet, snapshot: &Snapshot) -> bool {
-    let exempt = &context.settings.interlocks.exempt_rules;
-    if exempt.is_empty() {
-        return false;
-    }
-    let acting = rules.acting_rules(snapshot);
-    !acting.is_empty() && acting.iter().all(|rule| exempt.contains(rule))
-}
-
-/// Returns the hold on what a tenant's host would boot, so that operators see it before the host restarts.
+/// Returns the hold on what a host with a tenant's data would boot, so that operators see it before the host restarts.
 pub(super) fn boot_hold(
     record: &HostRecord,
     rules: &RuleSet,
     snapshot: &Snapshot,
-    circumstances: &Circumstances,
+    circumstances: &Circumstances<'_>,
 ) -> Option<Hold> {
-    if record.instance.is_none() || !snapshot.site.boot_service {
+    if (record.instance.is_none() && !snapshot.host.cleaning_due) || !snapshot.site.boot_service {
         return None;
     }
-    let intent = Intent::boot(rules.boots(snapshot)?.target)?;
+    let intent = Intent::boot(rules.boots(snapshot)?.target);
     tenant_hold(record, &intent, circumstances)
 }
 
@@ -188,18 +192,38 @@ pub(super) async fn update_findings(
 ) -> Result<bool, StoreError> {
     let tenancy = Tenancy::due(record, rules, || context.snapshot(record));
     let is_settled = is_doubt_settled(record);
-    if tenancy.is_none() && !is_settled {
+    let has_started = tenant_system::may_have_started(record, rules, || context.snapshot(record));
+    let is_quarantine_over = tenant_system::is_quarantine_over(record);
+    if tenancy.is_none() && !is_settled && !has_started && !is_quarantine_over {
         return Ok(false);
     }
     let mut tx = context.store.write().await?;
     if let Some(tenancy) = tenancy {
         tx.put_finding(&record.host.id, &tenancy.finding(Timestamp::now())).await?;
     }
+    if has_started {
+        tx.put_finding(&record.host.id, &Finding::new(FindingId::TENANT_SYSTEM, true, Timestamp::now())).await?;
+    }
+    if is_quarantine_over {
+        end_quarantine(&mut tx, &record.host.id).await?;
+    }
     if is_settled {
         tx.remove_finding(&record.host.id, FindingId::VOUCHED).await?;
     }
     tx.commit().await?;
     Ok(true)
+}
+
+/// Ends the quarantine of an accepted DPU's host, unless an operator has replaced it meanwhile.
+async fn end_quarantine(tx: &mut Tx, host: &MachineId) -> Result<(), StoreError> {
+    let record = tx.host_record(host).await?;
+    if tenant_system::is_quarantine_over(&record) {
+        let version = record.host.desired_network_version;
+        tx.set_host_network(host, version, record.host.use_admin_network, None, Timestamp::now()).await?;
+        tx.set_author(Some(&Author::controller("no tenant's system runs on the admin network")));
+        tx.describe("ended the quarantine");
+    }
+    Ok(())
 }
 
 /// Stores the hold on a host with an unreadable finding, and returns true if the rules must not decide the host: their
@@ -211,9 +235,10 @@ pub(super) async fn hold_if_unreadable(context: &Context, record: &HostRecord) -
     let Some(hold) = Hold::for_unreadable_finding(record) else { return Ok(false) };
     context.counters.count(ReconcileEvent::Error);
     let reason = hold.describe(record);
-    if let Some(held) = commit::failing(&record.life, &reason, &hold.gate(), Timestamp::now()) {
+    if let Some(mut held) = commit::failing(&record.life, &reason, &hold.gate(), Timestamp::now()) {
         error!(host = %record.host.name, state = %record.life.state, reason, "host stays with an error");
         let mut tx = context.store.write().await?;
+        commit::apply_resets(&mut tx, record, &mut held.counters).await?;
         tx.store_stay(&record.host.id, &held).await?;
         tx.commit().await?;
     }
@@ -243,6 +268,7 @@ pub(super) async fn return_to_tenant(
     let reason = "an operator has returned it to its tenant".to_owned();
     let transition = Transition {
         to: tenancy.return_state(rules),
+        counters: lasting_counters(&tx.life(host).await?, rules),
         outcome: Outcome { kind: OutcomeKind::Go, reason, at: now, ..Outcome::default() },
         pack_hash: rules.hash().to_owned(),
         ..Transition::default()

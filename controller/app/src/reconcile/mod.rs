@@ -11,17 +11,22 @@
 //! worker                      one evaluation of one host: upkeep, decide, schedule. Read this first
 //! upkeep                      writes that no rule decides
 //! observe                     facts that only a BMC knows
+//! interlocking, retirement    ask the interlocks, and count against their budgets
+//! update_slots, turns         limit how many hosts are updated or in periodic work
 //! evaluation, action, commit  carry out a decision
+//! circles                     notices a host that goes round the same states
 //! last_decisions, settled     spare hosts that wait for the same thing another decision
 //! schedule                    which host is next: queue, timers, sweep. No I/O and no clock
 //! ```
 
 mod action;
+mod circles;
 mod commit;
 mod context;
 mod counters;
 mod evaluation;
 mod event_loop;
+mod free_share;
 mod gauges;
 mod interlocking;
 mod last_decisions;
@@ -31,10 +36,12 @@ mod permits;
 mod preconditions;
 mod reconciler;
 mod relock;
+mod retirement;
 mod schedule;
 mod settings;
 mod settled;
 mod start_grace;
+mod turns;
 mod update_slots;
 mod upkeep;
 mod worker;

@@ -1,15 +1,16 @@
 //! One evaluation of one host: upkeep, decide, ask the interlocks, act, schedule.
 
-use std::time::Duration;
+use std::{sync::Arc, time::Duration};
 
 use fleet::HostRecord;
 use proto::MachineId;
-use rules::{Decision, Explanation, RuleSet, Snapshot};
+use rules::{Decision, Deed, Explanation, RuleSet, Snapshot};
 use store::StoreError;
 use tracing::{Instrument as _, info_span};
 use types::Timestamp;
 
 use super::{
+    circles::Circles,
     context::Context,
     counters::ReconcileEvent,
     evaluation::Evaluation,
@@ -19,17 +20,19 @@ use super::{
     look_ahead::hold_ahead,
     observe::Questions,
     permits::Permit,
-    relock,
+    relock, retirement,
     schedule::{Evaluated, Outcome},
     settled,
     start_grace::StartGrace,
+    turns::{Applicant, Turn, Turns},
     update_slots::UpdateSlots,
     upkeep,
 };
 use crate::{
     facts,
-    interlocks::{Circumstances, Effect, Hold, Interlock, Refusal},
-    rule_packs,
+    interlocks::{Circumstances, Hold, Intent, Interlock, Refusal},
+    periodic_work::PeriodicWork,
+    rule_packs::{self, RuleQueries},
 };
 
 /// Limit for rounds of questions to BMCs for one decision.
@@ -40,7 +43,10 @@ pub(super) struct Worker {
     pub(super) context: Context,
     pub(super) start_grace: StartGrace,
     last_decisions: LastDecisions,
+    circles: Circles,
     update_slots: UpdateSlots,
+    turns: Turns,
+    queries: RuleQueries,
 }
 
 /// A decision that was carried out, and what else its host waits for.
@@ -57,9 +63,12 @@ struct Decided {
 impl Worker {
     pub(super) fn new(context: Context) -> Self {
         Self {
+            queries: RuleQueries::new(Arc::clone(&context.rules), context.settings.site.clone()),
+            turns: Turns::default(),
             context,
             start_grace: StartGrace::default(),
             last_decisions: LastDecisions::default(),
+            circles: Circles::default(),
             update_slots: UpdateSlots::default(),
         }
     }
@@ -89,11 +98,16 @@ impl Worker {
         }
         let store = &self.context.store;
         let has_noted = Box::pin(interlocking::update_findings(&self.context, &record, &rules)).await?;
-        if self.update_slots.admit(store, &record, &rules, &self.context.rules).await? || has_noted {
+        let has_returned = Box::pin(retirement::end_if_back(&self.context, &record, &rules)).await?;
+        if self.update_slots.admit(store, &record, &rules, &self.queries).await? || has_noted || has_returned {
             let Some(admitted) = store.cached().await?.current(host) else { return Ok(self.forget(host)) };
             record = admitted;
         }
         let decided = self.decide(&mut record, &rules, permit).await?;
+        self.circles.forget_if_rested(&record, &rules);
+        if decided.outcome.evaluated == Evaluated::Moved {
+            self.circles.note_move(&self.context.store, &record).await;
+        }
         let mut outcome = self.schedule(&record, &rules, decided).await?;
         if let Some(retry) = Box::pin(relock::run(&self.context, host, permit)).await? {
             outcome.evaluated = outcome.evaluated.or_after(Some(retry));
@@ -123,7 +137,11 @@ impl Worker {
             return Ok(Decided { outcome, questions, until_overdue, image_retry });
         }
 
-        let explained = self.explain(record, rules, permit, &mut questions, &mut snapshot).await?;
+        let mut explained = self.explain(record, rules, permit, &mut questions, &mut snapshot).await?;
+        if let Some(evaluated) = Box::pin(self.await_turn(record, rules, permit, &snapshot, &mut explained)).await? {
+            self.last_decisions.remove(host);
+            return Ok(Decided { outcome: evaluated.into(), questions, until_overdue, image_retry });
+        }
         let hold = hold.or_else(|| questions.hold(context, record));
         let is_passive = is_passive(&explained.decision) && hold.is_none();
         let mut outcome = Outcome::from(self.carry_out(record, rules, permit, &snapshot, &explained, hold).await?);
@@ -140,6 +158,40 @@ impl Worker {
             self.last_decisions.remove(host);
         }
         Ok(Decided { outcome, questions, until_overdue, image_retry })
+    }
+
+    /// Lets periodic work wait for its turn. Returns `None` if `explained` is to be carried out now. Whatever else the
+    /// rules have to do comes first, and then replaces the periodic work in `explained`.
+    async fn await_turn(
+        &self,
+        record: &HostRecord,
+        rules: &RuleSet,
+        permit: &Permit,
+        snapshot: &Snapshot,
+        explained: &mut Explanation,
+    ) -> Result<Option<Evaluated>, StoreError> {
+        let context = &self.context;
+        let work = match PeriodicWork::begun_by(&explained.decision, rules, snapshot) {
+            Some(work) if !is_passive(&work.otherwise.decision) => {
+                *explained = work.otherwise;
+                None
+            }
+            // A retirement has its own budget, and must not keep a slot while it is held.
+            Some(_) if retirement::step_ahead(context, record, rules, &explained.decision).is_some() => None,
+            work => work,
+        };
+        let applicant =
+            Applicant { context, slots: &self.update_slots, queries: &self.queries, rules, record, snapshot };
+        match self.turns.ask(&applicant, work.as_ref()).await? {
+            Turn::Now => Ok(None),
+            Turn::Changed => Ok(Some(Evaluated::Conflict)),
+            Turn::Later { reason, is_overdue } => {
+                let Explanation { decision, arms, .. } = &*explained;
+                let evaluation =
+                    Evaluation { context, permit, rules, record, snapshot, decision, arms, depends_on_bmcs: false };
+                evaluation.put_off(&reason, is_overdue).await.map(Some)
+            }
+        }
     }
 
     /// Gives a host that stays a timer for the first thing that can happen to it without an event.
@@ -224,20 +276,23 @@ impl Worker {
         let Evaluation { context, permit, rules, record, snapshot, decision, .. } = *evaluation;
         let circumstances = self.circumstances(rules, snapshot);
         let mut intents = interlocking::intents(&context.store, record, rules, decision, Timestamp::now());
-        if !intents.iter().any(|intent| intent.effect.needs_request())
+        if !intents.iter().any(Intent::needs_request)
             && let Some(hold) = hold_ahead(context, record, rules, decision, &circumstances)
         {
             return Ok(Some(Refusal::Held(hold)));
         }
-        if intents.iter().any(|intent| intent.effect == Effect::Interrupts)
-            && interlocking::is_exempt(context, rules, snapshot)
+        if intents.iter().any(|intent| matches!(intent.deed, Deed::Interrupts | Deed::PowersOn))
+            && rules.may_interrupt(snapshot, &context.settings.interlocks.exempt_rules)
         {
             intents.iter_mut().for_each(|intent| intent.counts_against_budget = false);
         }
-        Ok(interlocking::permit_all(context, permit, record, &intents, &circumstances).await?.err())
+        if let Err(refusal) = interlocking::permit_all(context, permit, record, &intents, &circumstances).await? {
+            return Ok(Some(refusal));
+        }
+        Ok(retirement::admit(context, record, rules, decision).await?.map(Refusal::Held))
     }
 
-    fn circumstances(&self, rules: &RuleSet, snapshot: &Snapshot) -> Circumstances {
+    fn circumstances<'a>(&self, rules: &'a RuleSet, snapshot: &'a Snapshot) -> Circumstances<'a> {
         let wait = self.context.settings.interlocks.dpu_wait();
         Circumstances::for_host(&self.context.store, rules, snapshot).with_start(self.start_grace.began(), wait)
     }
@@ -252,6 +307,7 @@ impl Worker {
     fn forget(&self, host: &MachineId) -> Outcome {
         self.last_decisions.remove(host);
         self.update_slots.forget(host);
+        self.circles.forget(host);
         self.context.counters.observe(host, None);
         self.context.counters.undeclared(host, 0);
         Evaluated::Gone.into()

@@ -3,7 +3,7 @@
 
 use std::{collections::BTreeSet, sync::Arc};
 
-use fleet::{HELD_SOURCE, HostRecord, Request, RequestKind};
+use fleet::{CIRCLE_SOURCE, HELD_SOURCE, HostRecord, Request, RequestKind};
 use proto::site;
 use rules::{BootChoice, Decision, Prevented, Purpose, RuleSet, Snapshot, TenantState};
 use types::{HealthReport, Timestamp};
@@ -158,7 +158,7 @@ impl RuleQueries {
     /// Marks names in alerts that the rules do not declare.
     pub fn mark_undeclared(&self, host: &HostRecord, alerts: &mut [site::Alert]) {
         let rules = self.rules.of(host);
-        for alert in alerts.iter_mut().filter(|alert| alert.source != HELD_SOURCE) {
+        for alert in alerts.iter_mut().filter(|alert| !is_own_source(&alert.source)) {
             let probe = Some(&alert.probe).filter(|probe| !declares_probe(&rules, probe));
             let classes = alert.classifications.iter().filter(|class| !declares_classification(&rules, class));
             alert.undeclared = probe.into_iter().chain(classes).cloned().collect();
@@ -230,6 +230,11 @@ fn check_names(rules: &RuleSet, report: &HealthReport) -> Result<(), String> {
     Ok(())
 }
 
+/// True for the reports that the controller writes under any pack.
+fn is_own_source(source: &str) -> bool {
+    [CIRCLE_SOURCE, HELD_SOURCE].contains(&source)
+}
+
 fn declares_probe(rules: &RuleSet, name: &str) -> bool {
     rules.probes().any(|known| known == name)
 }
@@ -244,7 +249,7 @@ pub fn undeclared(rules: &RuleSet, host: &HostRecord) -> Vec<String> {
     for (machine, reports) in &host.health {
         let name = host.dpus.iter().find(|dpu| dpu.id == *machine).map_or(&host.host.name, |dpu| &dpu.name);
         // The controller's own reports do not need declared names.
-        let of_others = reports.iter().filter(|applied| applied.report.source != HELD_SOURCE);
+        let of_others = reports.iter().filter(|applied| !is_own_source(&applied.report.source));
         for alert in of_others.flat_map(|applied| &applied.report.alerts) {
             if !declares_probe(rules, &alert.id) {
                 found.push(format!("probe {} of {name}", alert.id));

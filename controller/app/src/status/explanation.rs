@@ -51,6 +51,15 @@ pub fn boot_choice(rules: &RuleSet, snapshot: &Snapshot) -> Option<site::BootCho
     })
 }
 
+/// Returns the lasting counters of an explanation on one line, sorted by name.
+#[must_use]
+pub fn counters_in_words(explanation: &site::Explanation) -> String {
+    let mut counters: Vec<_> =
+        explanation.lasting_counters.iter().map(|(name, value)| format!("{name} = {value}")).collect();
+    counters.sort();
+    counters.join(", ")
+}
+
 fn text(gate: Option<std::sync::Arc<str>>) -> String {
     gate.map(|gate| gate.to_string()).unwrap_or_default()
 }

@@ -3,6 +3,7 @@
 pub(crate) mod cycles;
 pub mod dpu_health;
 pub mod explanation;
+pub(crate) mod lasting_counters;
 pub mod pending;
 pub(crate) mod power;
 pub mod trouble;

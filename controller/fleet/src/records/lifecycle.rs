@@ -7,6 +7,9 @@ use rules::StatePath;
 use serde::{Deserialize, Serialize};
 use types::Timestamp;
 
+/// The controller reports under this source that a host goes round in a circle of states.
+pub const CIRCLE_SOURCE: &str = "site-state-circles";
+
 /// A host's place in its lifecycle.
 #[derive(Debug, Clone, PartialEq)]
 pub struct LifecycleState {
@@ -74,6 +77,9 @@ pub struct Outcome {
 }
 
 impl Outcome {
+    /// The `gate` of a free host whose periodic work waits for its turn.
+    pub const PERIODIC_WORK_GATE: &'static str = "turn:periodic_work";
+
     /// The `gate` of a host of which an interlock holds an action back.
     #[must_use]
     pub fn interlock_gate(interlock: &str, action: &str) -> String {

@@ -54,7 +54,7 @@ pub use interruptions::{Interruption, Interruptions};
 pub use labels::{LabelError, Labels};
 pub use lease::{ClientKind, Lease};
 pub use lifecycle::{
-    DpuLifecycleState, FailureRecord, LifecycleState, Outcome, OutcomeKind, Transition, TransitionRecord,
+    CIRCLE_SOURCE, DpuLifecycleState, FailureRecord, LifecycleState, Outcome, OutcomeKind, Transition, TransitionRecord,
 };
 pub use machine_address::{DPU_MAC, HOST_MAC, MachineAddress, OOB_MACS, addresses_of, addresses_of_host};
 pub use observation::{Observation, ObservationDetails};

@@ -8,7 +8,7 @@ use app::{
     pending::reason_with_macs,
     rule_packs::unallocatable,
 };
-use fleet::{ActionStatus, Dpu, HELD_SOURCE, HostRecord, SiteCache};
+use fleet::{ActionStatus, CIRCLE_SOURCE, Dpu, HELD_SOURCE, HostRecord, SiteCache};
 use proto::site;
 use types::Timestamp;
 
@@ -30,6 +30,7 @@ impl SiteService {
             canary: rules.hash() != self.packs.rules().current().hash(),
             work: work_of_host(&record),
             config_errors: config_errors(&record),
+            lasting_counters: app::lasting_counters(&record.life, &rules).into_iter().collect(),
             boots: boot_choice(&rules, &snapshot),
             ..explanation(rules.explain(&snapshot), &snapshot, rules.hash())
         };
@@ -43,6 +44,12 @@ impl SiteService {
         if answer.held.is_some() {
             (answer.outcome, answer.reason) = ("error".to_owned(), stored.clone());
         }
+        // Likewise, only the stored outcome says that periodic work waits for its turn.
+        if record.life.outcome.gate == fleet::Outcome::PERIODIC_WORK_GATE {
+            let is_overdue = record.life.outcome.kind == fleet::OutcomeKind::Error;
+            answer.outcome = if is_overdue { "error" } else { "wait" }.to_owned();
+            answer.reason.clone_from(stored);
+        }
         // The rules do not run for a host with an unreadable finding, so none of their arms was taken.
         if answer.held.as_ref().is_some_and(|held| held.action == proto::ALL_DECISIONS) {
             answer.arms.clear();
@@ -55,9 +62,10 @@ impl SiteService {
             "disk".clone_into(&mut boots.target);
         }
         answer.reason = reason_with_macs(&record, rules.purposes(), &answer.reason);
-        // No rule reads the alert of a fenced DPU, but it means that the DPU does not run the desired configuration.
-        let held = summary::alerts(&record).into_iter().filter(|alert| alert.source == HELD_SOURCE);
-        let unlisted: Vec<_> = held.filter(|alert| !answer.alerts.contains(alert)).collect();
+        // No rule reads the alerts of a fenced DPU and of a circle, but they say why the host gets nowhere.
+        let is_own = |alert: &site::Alert| [CIRCLE_SOURCE, HELD_SOURCE].contains(&alert.source.as_str());
+        let own = summary::alerts(&record).into_iter().filter(is_own);
+        let unlisted: Vec<_> = own.filter(|alert| !answer.alerts.contains(alert)).collect();
         answer.alerts.extend(unlisted);
         let mut results = results_to_proto(&record);
         results.retain(|result| answer.arms.iter().flat_map(|arm| &arm.facts).any(|read| read.name == result.name));

@@ -153,6 +153,8 @@ async fn a_dpu_that_is_named_for_a_host_leads_to_its_host() {
         "bmc retry DPU",
         "host image-log DPU",
         "host label DPU a=b",
+        "host reset-counter DPU failures",
+        "host waive-fault DPU fan --reason false",
         "host waive-test DPU pcie --reason riser",
         "host forget-disk DPU S6CK --reason shredded",
     ] {

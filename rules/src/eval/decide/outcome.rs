@@ -184,9 +184,7 @@ pub(crate) fn kept<T: Clone>(values: &BTreeMap<String, T>, rules: &[Retained], t
     }
     values
         .iter()
-        .filter(|(name, _)| {
-            rules.iter().any(|kept| *kept.name == ***name && kept.within.iter().any(|prefix| to.is_within(prefix)))
-        })
+        .filter(|(name, _)| rules.iter().any(|kept| *kept.name == ***name && kept.is_kept_in(to)))
         .map(|(name, value)| (name.clone(), value.clone()))
         .collect()
 }

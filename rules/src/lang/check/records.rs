@@ -16,6 +16,7 @@ pub(super) fn check(rules: &Pack, diagnostics: &mut Diagnostics) {
     never_written(rules, diagnostics);
     for state in &rules.states {
         lost_on_move(state, rules, diagnostics);
+        lost_with_dpu_state(state, rules, diagnostics);
     }
     never_above_one(rules, diagnostics);
     always_absent(rules, diagnostics);
@@ -27,8 +28,7 @@ impl Pack {
     }
 
     fn is_kept(&self, counter: &str, state: &DeclaredState) -> bool {
-        let kept = self.counters.iter().filter(|kept| *kept.name == *counter);
-        kept.flat_map(|kept| &kept.within).any(|prefix| state.path.is_within(prefix))
+        self.counters.iter().any(|kept| *kept.name == *counter && kept.is_kept_in(&state.path))
     }
 
     /// Whether a host can be in the state with the counter above zero.
@@ -83,6 +83,23 @@ fn lost_on_move(state: &DeclaredState, rules: &Pack, diagnostics: &mut Diagnosti
             let message = format!("counter `{counter}` is not kept in `{}`: each time it starts again", target.path);
             let hint = format!("keep it there: `.kept_in([…, \"{}\"])`", target.path);
             diagnostics.error("never-set", &arm.place, message, hint);
+        }
+    }
+}
+
+/// Reports a lasting counter that a DPU's arm changes. A DPU has counters only while it has a state of its own.
+fn lost_with_dpu_state(state: &DeclaredState, rules: &Pack, diagnostics: &mut Diagnostics) {
+    if !state.of_dpu || state.barrier {
+        return;
+    }
+    let own_arms = state.arms.iter().filter_map(|arm| rules.arms.get(*arm));
+    for arm in own_arms.filter(|arm| !matches!(arm.verb, Verb::HostGo(_))) {
+        for counter in arm.counts.iter().chain(&arm.resets) {
+            if rules.lasting_counters().any(|lasting| *lasting == **counter) {
+                let message = format!("counter `{counter}` is a DPU's here, and only a host's is kept for good");
+                let hint = "change it in a `host_go` arm, or in a state of the host";
+                diagnostics.error("never-set", &arm.place, message, hint);
+            }
         }
     }
 }

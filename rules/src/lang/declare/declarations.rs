@@ -1,7 +1,7 @@
 //! What scripts have declared, before names are resolved.
 
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     sync::{Arc, Mutex, MutexGuard, PoisonError},
 };
 
@@ -90,6 +90,9 @@ pub(crate) struct ArmDecl {
     pub(crate) cause: Option<Use>,
     /// The place of the verb.
     pub(crate) clears_failure: Option<Place>,
+    /// The reasons that the verbs of these names give.
+    pub(crate) may_interrupt: Option<Use>,
+    pub(crate) may_retire: Option<Use>,
     pub(crate) or_fail: bool,
 }
 
@@ -206,6 +209,8 @@ pub(crate) struct Declarations {
     pub(crate) limits: Vec<Named<i64>>,
     /// Counters, with the states between which they survive a move.
     pub(crate) counters: Vec<Named<Vec<Use>>>,
+    /// These are the numbers of the counters that are kept for good.
+    pub(crate) lasting_counters: BTreeSet<usize>,
     /// Notes, with their values and the states between which they survive a move.
     pub(crate) notes: Vec<Named<(Vec<String>, Vec<Use>)>>,
     pub(crate) initial: Vec<Use>,

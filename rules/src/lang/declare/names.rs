@@ -161,6 +161,15 @@ fn kept(collector: &Collector, engine: &mut Engine) {
         to.notes.push(Named { name: name.into(), place: call_place(&ctx), value: (values, Vec::new()) });
         KeptChain::Note(to.notes.len() - 1)
     });
+    collector.on(engine, "kept_for_good", |to, ctx, chain: KeptChain| {
+        if let KeptChain::Counter(counter) = chain {
+            to.lasting_counters.insert(counter);
+        } else {
+            let message = "only a counter can be kept for good";
+            to.diagnostics.error("misplaced-verb", &call_place(ctx), message, "use a counter, or `.kept_in(…)`");
+        }
+        chain
+    });
     let keep = |to: &Collector, ctx: &NativeCallContext, chain: KeptChain, paths: Dynamic| {
         let mut to = to.lock();
         let Some(paths) = texts(paths) else {

@@ -23,7 +23,7 @@ impl Resolver<'_> {
         let declared = declared.collect::<Vec<_>>();
         let mut kept = Vec::new();
         for (name, within) in declared {
-            kept.push(Retained { name: name.clone(), within: self.prefixes(within) });
+            kept.push(Retained { name: name.clone(), within: self.prefixes(within), for_good: false });
         }
         kept
     }
@@ -151,6 +151,8 @@ impl Resolver<'_> {
             notes: decl.notes.iter().map(|note| (note.name.clone(), note.value.clone())).collect(),
             cause: decl.cause.as_ref().map(|cause| cause.name.clone()),
             clears_failure: decl.clears_failure.is_some(),
+            may_interrupt: decl.may_interrupt.as_ref().map(|why| why.name.clone()),
+            may_retire: decl.may_retire.as_ref().map(|why| why.name.clone()),
         })
     }
 

@@ -71,7 +71,10 @@ pub(crate) fn resolve(input: Input, options: &LoadOptions, diagnostics: &mut Dia
     resolver.reports = Some(reports.clone());
     let gates = resolver.gates(&declarations);
     let no_sla_while = declarations.no_sla_while.as_ref().and_then(|decl| resolver.host_guard(decl));
-    let counters = resolver.kept(declarations.counters.iter().map(|c| (&c.name, &c.value)));
+    let mut counters = resolver.kept(declarations.counters.iter().map(|c| (&c.name, &c.value)));
+    for (number, counter) in counters.iter_mut().enumerate() {
+        counter.for_good = declarations.lasting_counters.contains(&number);
+    }
     let notes = resolver.kept(declarations.notes.iter().map(|n| (&n.name, &n.value.1)));
     let initial = resolver.initial(&declarations.initial);
     let views = resolver.views(&declarations);

@@ -137,6 +137,8 @@ fn kept(kept: &[Retained]) -> Declared {
     let prefixes = kept.iter().flat_map(|kept| kept.within.iter().map(move |prefix| (&kept.name, prefix)));
     let mut declared = names(kept.iter().map(|kept| &*kept.name));
     declared.extend(grouped(prefixes.map(|(name, prefix)| (name, Line::text(format!("kept in {prefix}"))))));
+    let lasting = kept.iter().filter(|kept| kept.for_good);
+    declared.extend(grouped(lasting.map(|kept| (&kept.name, Line::text("kept for good".to_owned())))));
     declared
 }
 
@@ -218,6 +220,8 @@ fn arm(arm: &Arm, pack: &Pack) -> Line {
     details.extend(arm.notes.iter().map(|(note, value)| format!("notes {note} = \"{value}\"")));
     details.extend(arm.cause.iter().map(|cause| format!("records {cause}")));
     details.extend(arm.clears_failure.then(|| "clears the failure".to_owned()));
+    details.extend(arm.may_interrupt.iter().map(|why| format!("may interrupt tenants ({why})")));
+    details.extend(arm.may_retire.iter().map(|why| format!("may retire free hosts ({why})")));
     Line { details, ..line }
 }
 

@@ -3,6 +3,7 @@
 mod arguments;
 mod bmcs;
 mod consoles;
+mod counters;
 mod event;
 mod finding_repair;
 mod firmware;

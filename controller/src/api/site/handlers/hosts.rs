@@ -18,6 +18,14 @@ use crate::{
     },
 };
 
+pub(super) async fn reset_counter(
+    service: &SiteService,
+    request: Request<site::ResetCounterRequest>,
+) -> SiteResult<()> {
+    let (caller, request) = service.split(request);
+    respond(service.ops.reset_counter(&caller, &request).await)
+}
+
 pub(super) async fn add_hosts(
     service: &SiteService,
     request: Request<site::AddHostsRequest>,

@@ -253,6 +253,9 @@ impl HostPage {
                 @if let Some(choice) = &self.explanation.boots {
                     dt { "Boots" } dd { (why::boot_choice(choice, &self.explanation.pack_hash)) }
                 }
+                @if !self.explanation.lasting_counters.is_empty() {
+                    dt { "Counters" } dd { (app::explanation::counters_in_words(&self.explanation)) }
+                }
                 @if !labels.is_empty() {
                     dt { "Labels" } dd {
                         @for label in &labels { a href=(link("/hosts", &[("selector", label)])) { (label) } " " }
