@@ -24,7 +24,7 @@ pub(super) fn register(registry: &mut Registry, figures: &SensorFigures) {
     }
     let help = "Hosts with a fault of their hardware: `leak`, `critical`, `warning`, `intrusion` or `broken`";
     registry.register("hosts_with_hardware_fault", help, hosts);
-    let help = "Hosts whose BMCs have failed five quick passes in a row";
+    let help = "Hosts whose BMCs were not read completely in five quick or two full passes in a row";
     registry.register("sensors_unread_hosts", help, ConstGauge::new(number(figures.unread)));
     let help = "Quick passes over hosts' BMCs";
     registry.register("sensors_quick_passes", help, ConstCounter::new(figures.quick_passes));

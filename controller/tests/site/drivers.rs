@@ -212,7 +212,7 @@ async fn the_daemon_starts_the_drivers_that_its_settings_turn_on() {
     config.firmware_updates.check = true;
     let daemon = start(dir.path(), config).await;
     let listed = daemon.operators().await.list_drivers(site::ListDriversRequest::default()).await.unwrap().into_inner();
-    for name in ["consoles", "sensors", "updates"] {
+    for name in ["bmc_identity", "consoles", "sensors", "updates"] {
         assert!(listed.drivers.iter().any(|driver| driver.name == name), "no `{name}` in {listed:?}");
     }
     daemon.stop().await;

@@ -3,7 +3,6 @@ shows:
   - check: offer
     says: ["is missing, as its BMC shows"]
 events:
-  - hardware: {do: fail, host: 1, part: fan, how: critical}
-  - wait: 90
   - hardware: {do: fail, host: 1, part: fan, how: absent}
+  - jump: 3600
   - wait: 240

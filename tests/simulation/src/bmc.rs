@@ -318,8 +318,10 @@ impl BmcClient for Bmcs {
     }
 
     async fn secure_boot(&self, access: &Access) -> BmcResult<SecureBoot> {
+        // Only DPUs arrive with it on.
+        let is_host = machine_key(&access.url).trim_start_matches("http://host-").parse::<usize>().is_ok();
         let state = |machine: &mut Machine| {
-            if machine.secure_boot { SecureBoot::Enabled } else { SecureBoot::Disabled }
+            if machine.secure_boot && !is_host { SecureBoot::Enabled } else { SecureBoot::Disabled }
         };
         self.ask(access, "reading secure boot", state).await
     }

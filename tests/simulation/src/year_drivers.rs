@@ -7,7 +7,7 @@ use app::{
     Site,
     drivers::{Driver, Infiniband, SiteDrivers},
     explore::Explorer,
-    sensors::SensorWatch,
+    sensors::{IdentityWatch, SensorWatch},
     updates::UpdateWatch,
 };
 use bmc::{Redfish, RedfishSettings};
@@ -23,10 +23,17 @@ pub(crate) fn of_site(
     world: &World,
 ) -> Result<Vec<Box<dyn Driver>>> {
     let sensors = SensorWatch::new(site, sensor_bmcs::reader(&bmcs.machines, &world.hardware)?, config.sensors);
+    let identities = IdentityWatch::new(site, bmcs.clone());
     let infiniband = Infiniband::of(site).context("the year has InfiniBand")?;
     let catalogue = catalogue_reload(site, config, reconciler)?;
     let updates = UpdateWatch::new(site, bmcs, reconciler.firmware(), config.firmware_updates.clone());
-    Ok(vec![Box::new(sensors.one_by_one()), Box::new(infiniband), catalogue, Box::new(updates.one_by_one())])
+    Ok(vec![
+        Box::new(identities.one_by_one()),
+        Box::new(sensors.one_by_one()),
+        Box::new(infiniband),
+        catalogue,
+        Box::new(updates.one_by_one()),
+    ])
 }
 
 /// Takes the driver that reloads the catalogue of firmware from the daemon's list. The list's explorer never runs.

@@ -8,7 +8,7 @@ use types::Timestamp;
 
 use super::{
     marks::Marks,
-    notes::{DOUBT, IDENTITY, Known, Reading, address_of, machine_in},
+    notes::{DOUBT, IDENTITY, Known, Reading, address_of, has_tls, machine_in},
     standing::Standing,
 };
 
@@ -25,8 +25,13 @@ pub(crate) async fn note_description(
     for (machine, bmc) in described {
         let Some(before) = Standing::of(record, machine) else { continue };
         let is_moved = before.address != address_of(bmc);
-        if is_moved && before.known.is_none() {
-            tx.put_finding(machine, &IDENTITY.finding(&Known::described(record, machine, before.bmc), now)).await?;
+        if is_moved {
+            let stored = before.known.as_ref().map(|(known, _)| known);
+            let mut known = stored.cloned().unwrap_or_else(|| Known::described(record, machine, before.bmc));
+            known.awaits_consent = !has_tls(bmc) && (has_tls(before.bmc) || known.awaits_consent);
+            if stored != Some(&known) {
+                tx.put_finding(machine, &IDENTITY.finding(&known, now)).await?;
+            }
         }
         match before.reading {
             Some(_) if is_moved => {
@@ -59,6 +64,22 @@ pub(crate) async fn note_new_key(
         tx.remove_finding(machine, FindingId::BMC_DOUBT).await?;
     }
     Ok(())
+}
+
+/// An operator agrees that a BMC gets its password over plain HTTP. Returns false if it does not wait for that.
+pub(crate) async fn consent_to_plain_http(
+    tx: &mut Tx,
+    record: &HostRecord,
+    machine: &MachineId,
+    now: Timestamp,
+) -> Result<bool, StoreError> {
+    let Ok(Some(stored)) = IDENTITY.read_for(record, machine) else { return Ok(false) };
+    if !stored.value.awaits_consent {
+        return Ok(false);
+    }
+    tx.put_finding(machine, &IDENTITY.finding(&Known { awaits_consent: false, ..stored.value }, now)).await?;
+    tx.remove_finding(machine, FindingId::BMC_DOUBT).await?;
+    Ok(true)
 }
 
 /// An operator says that the BMCs in doubt are this host's. What they show is expected from now on.

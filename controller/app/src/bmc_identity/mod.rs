@@ -6,16 +6,19 @@
 //! notes      the two findings: the machine as it is known, and the last reading of a BMC in doubt
 //! standing   from a record to a doubt, and to whether a BMC has to be read. Pure
 //! changes    notes a new address or key, and an operator's word
+//! moves      what protects the password of a BMC that gets another address
 //! reading    reads BMCs, and stores what they show
 //! ```
 
 mod changes;
 mod marks;
+mod moves;
 mod notes;
 mod reading;
 mod standing;
 
-pub(crate) use changes::{accept, note_description, note_new_key};
+pub(crate) use changes::{accept, consent_to_plain_http, note_description, note_new_key};
+pub(crate) use moves::{carry_keys, move_warnings};
 pub(crate) use notes::{DOUBT, IDENTITY};
 pub(crate) use reading::verify;
-pub(crate) use standing::{doubt, is_due, is_known_by};
+pub(crate) use standing::{Doubt, doubt, is_due, is_known_by};

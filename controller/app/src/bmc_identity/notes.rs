@@ -15,6 +15,10 @@ pub(super) fn address_of(bmc: &Access) -> String {
     }
 }
 
+pub(super) fn has_tls(bmc: &Access) -> bool {
+    bmc.origin().is_some_and(|origin| origin.starts_with("https:"))
+}
+
 /// Name and BMC of a host or of one of its DPUs.
 pub(super) fn machine_in<'a>(record: &'a HostRecord, machine: &MachineId) -> Option<(&'a str, &'a Access)> {
     if *machine == record.host.id {
@@ -48,6 +52,9 @@ pub(crate) struct Known {
     pub(super) tries: u32,
     /// The address at which the controller's own reset or update has changed the key.
     pub(super) reset_at: Option<String>,
+    /// Its BMC has moved from HTTPS to plain HTTP, where it can show no key, and no operator has agreed to that.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(super) awaits_consent: bool,
 }
 
 impl Known {

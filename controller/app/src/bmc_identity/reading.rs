@@ -70,6 +70,14 @@ pub(crate) async fn verify(
 }
 
 async fn read(bmc: &dyn BmcClient, standing: &Standing<'_>) -> Result<Marks, Fault> {
+    if standing.awaits_consent() {
+        let text = format!(
+            "it has moved from HTTPS to plain HTTP, so it gets no password until an operator agrees: \
+             `sitectl bmc accept-key {}`",
+            standing.name
+        );
+        return Err(Fault { text, is_about_login: false });
+    }
     let limit = if standing.known.is_none() { FIRST_LIMIT } else { LIMIT };
     match tokio::time::timeout(limit, bmc.nameplate(standing.bmc)).await {
         Ok(Ok(plate)) => Ok(Marks::shown(plate)),

@@ -72,6 +72,10 @@ impl<'a> Standing<'a> {
         self.known.as_ref().map(|(known, _)| known).filter(|known| known.address != self.address)
     }
 
+    pub(super) fn awaits_consent(&self) -> bool {
+        self.known.as_ref().is_some_and(|(known, _)| known.awaits_consent)
+    }
+
     pub(super) fn expected(&self) -> Marks {
         self.before_change().map_or_else(|| Marks::described(self.record, self.machine), |known| known.marks.clone())
     }
@@ -105,6 +109,7 @@ impl<'a> Standing<'a> {
 
     pub(super) fn doubt(&self) -> Option<Doubt> {
         let is_in_doubt = match self.shown() {
+            _ if self.awaits_consent() => true,
             Some(shown) => !self.admits(shown),
             None => self.before_change().is_some_and(|known| !known.marks.is_empty()) && !self.is_after_reset(),
         };
@@ -127,7 +132,7 @@ impl<'a> Standing<'a> {
         };
         match (&self.reading, &self.known) {
             (Some((reading, at)), _) => has_rested(reading.tries, *at, MAX_REST_IN_DOUBT),
-            (None, Some((known, at))) if known.address == self.address => {
+            (None, Some((known, at))) if known.address == self.address && !known.awaits_consent => {
                 known.source == Source::Unread && has_rested(known.tries, *at, MAX_REST_UNREAD)
             }
             (None, _) => true,

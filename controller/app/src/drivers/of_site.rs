@@ -14,7 +14,7 @@ use crate::{
     management_dhcp::DhcpManager,
     reconcile::Reconciler,
     rule_packs::{CanaryWatch, DecisionLog, DecisionWriter},
-    sensors::SensorWatch,
+    sensors::{IdentityWatch, SensorWatch},
     site::Site,
     site_file::firmware_reload::FirmwareReload,
     updates::UpdateWatch,
@@ -29,7 +29,7 @@ pub struct SiteDrivers<'a> {
     explorer: &'a Explorer,
     /// The log in which the reconciler records its decisions.
     pub decisions: Option<Arc<DecisionLog>>,
-    /// The client that reads versions of firmware, if the configuration turns that check on.
+    /// The client that identifies BMCs and reads versions of firmware, if the configuration asks for that.
     pub bmc: Option<Arc<dyn BmcClient>>,
     /// The consoles that the API opens. Their driver runs if the configuration turns them on.
     pub consoles: Option<Consoles>,
@@ -81,6 +81,10 @@ impl<'a> SiteDrivers<'a> {
         }
         if let Some(infiniband) = Infiniband::of(site) {
             drivers.push(Box::new(infiniband));
+        }
+        let calls_idle_bmcs = config.sensors.enabled || config.consoles.enabled || config.firmware_updates.check;
+        if calls_idle_bmcs && let Some(bmc) = &bmc {
+            drivers.push(Box::new(IdentityWatch::new(site, Arc::clone(bmc))));
         }
         if config.firmware_updates.check
             && let Some(bmc) = bmc

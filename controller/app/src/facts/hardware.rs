@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use fleet::{
-    EventKind, Host, HostRecord,
+    EventKind, FindingId, Host, HostRecord,
     hardware::{HardwareSummary, SkuVerdict},
 };
 use rules::{Purpose, RuleSet};
@@ -60,7 +60,15 @@ pub(super) fn hardware(record: &HostRecord, site: &rules::Site, validation: &mut
     }
 }
 
-/// A host's reason with what is wrong with its hardware: why its cleaning has failed, how it differs from its SKU, and why
+/// Whether the host had Secure Boot on at the last reading, and has not asked for its boot script since its restart.
+fn may_refuse_ipxe(record: &HostRecord, snapshot: &rules::Snapshot) -> bool {
+    let Some(read) = record.finding(&record.host.id, FindingId::SECURE_BOOT) else { return false };
+    let is_on = read.value == rules::SecureBoot::Enabled.as_str();
+    is_on && snapshot.site.boot_service && snapshot.host.boot_requested_at < snapshot.host.reboot_requested_at
+}
+
+/// A host's reason with what is wrong with its hardware: why it may not boot,
+/// why its cleaning has failed, how it differs from its SKU, and why
 /// the fabric does not show what its instance needs.
 pub(crate) fn with_hardware_faults(
     record: &HostRecord,
@@ -81,6 +89,9 @@ pub(crate) fn with_hardware_faults(
     if hardware.skus_in_site_file && rules.is_for(Purpose::BomValidation, &snapshot.state.path) {
         let verdict = SkuVerdict::of(&snapshot.site.skus, &record.host, &HardwareSummary::cached(record));
         faults.extend(verdict.as_ref().and_then(SkuVerdict::fault));
+    }
+    if may_refuse_ipxe(record, snapshot) && !rules.is_for(Purpose::InUse, &snapshot.state.path) {
+        faults.push("its BMC has shown Secure Boot on, which refuses an unsigned iPXE: turn it off".to_owned());
     }
     let rules::Infiniband { pending, surplus, fault, .. } = &snapshot.infiniband;
     if snapshot.instance.present && !(pending.is_empty() && surplus.is_empty()) {

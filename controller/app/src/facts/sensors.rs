@@ -3,26 +3,53 @@
 use bmc::sensors::FaultClass;
 use fleet::{FindingId, HostRecord, hardware::KnownFaults};
 
-/// What was stored before the site turned the driver off counts for nothing.
+use crate::{bmc_identity, bmc_keys::machines_of};
+
 pub(super) fn sensors(record: &HostRecord, site: &rules::Site) -> rules::Sensors {
-    if !site.sensors {
-        return rules::Sensors::default();
+    // What was stored before the site turned the driver off counts for nothing.
+    let mut sensors = if site.sensors { stored(record) } else { rules::Sensors::default() };
+    for (machine, name, _) in machines_of(record) {
+        let was_tried = record.finding(machine, FindingId::BMC_DOUBT).is_some();
+        if was_tried && let Some(doubt) = bmc_identity::doubt(record, machine) {
+            let part = format!("bmc {name}");
+            sensors.reasons.insert(part.clone(), doubt.to_string());
+            sensors.broken.push(part);
+        }
     }
-    let (faults, finding) = (KnownFaults::of(record), |id: FindingId| record.finding(&record.host.id, id));
-    let parts = |class| faults.with(class).map(|known| known.fault.part.clone()).collect();
-    let oldest = |class| faults.with(class).map(|known| known.since).min();
-    let with_reason = faults.all().iter().map(|known| &known.fault).filter(|fault| !fault.message.is_empty());
-    rules::Sensors {
+    sensors
+}
+
+/// The rules see no waived fault. They do see those that they ignore, so that a change of the rules counts at once.
+fn stored(record: &HostRecord) -> rules::Sensors {
+    let faults = KnownFaults::of(record);
+    let unwaived = |class| faults.with(class).filter(|known| known.waiver.is_none());
+    let parts = |class| unwaived(class).map(|known| known.fault.part.clone()).collect();
+    let oldest = |class| {
+        let of_counting = unwaived(class).filter(|known| known.counts()).map(|known| known.since).min();
+        of_counting.or_else(|| unwaived(class).map(|known| known.since).min())
+    };
+    let rack_leaks = record.finding(&record.host.id, FindingId::RACK_LEAKS);
+    let mut sensors = rules::Sensors {
         leaks: parts(FaultClass::Leak),
         critical: parts(FaultClass::Critical),
         warnings: parts(FaultClass::Warning),
         intrusions: parts(FaultClass::Intrusion),
         broken: parts(FaultClass::Broken),
-        leaking_in_rack: finding(FindingId::RACK_LEAKS).and_then(|found| found.value.as_i64()).unwrap_or_default(),
+        leaking_in_rack: rack_leaks.and_then(|found| found.value.as_i64()).unwrap_or_default(),
         leak_at: oldest(FaultClass::Leak),
         critical_at: oldest(FaultClass::Critical),
         warning_at: oldest(FaultClass::Warning),
-        unread_at: finding(FindingId::SENSORS_UNREAD).map(|found| found.at.micros()),
-        reasons: with_reason.map(|fault| (fault.part.clone(), fault.message.clone())).collect(),
+        ..rules::Sensors::default()
+    };
+    for known in faults.all().iter().filter(|known| known.waiver.is_none()) {
+        let reason = if known.is_ignored { rules::Sensors::IGNORED } else { known.fault.message.as_str() };
+        if !reason.is_empty() {
+            sensors.reasons.entry(known.fault.part.clone()).or_insert_with(|| reason.to_owned());
+        }
     }
+    if let Some(unread) = record.finding(&record.host.id, FindingId::SENSORS_UNREAD) {
+        sensors.unread_at = Some(unread.at.micros());
+        sensors.reasons.insert(rules::Sensors::UNREAD.to_owned(), unread.value.as_str().unwrap_or_default().to_owned());
+    }
+    sensors
 }

@@ -25,7 +25,7 @@ use fleet::{
 use proto::MachineId;
 use serde::{Serialize, de::DeserializeOwned};
 
-use super::{pass::OperatorPass, tenancy::Tenancy};
+use super::{pass::OperatorPass, retirement::Retirement, tenancy::Tenancy};
 use crate::{
     bmc_identity, findings,
     firmware::{DpuUpdate, UpdateStep},
@@ -94,6 +94,7 @@ const READ_AGAIN: Repair = Repair::Discard("it is unknown until the BMC is read 
 const HOST_FINDINGS: &[(&dyn Key, Repair)] = &[
     (&Tenancy::FINDING, Repair::AssumeTenant),
     (&OperatorPass::FINDING, Repair::Discard("the host then has no pass")),
+    (&Retirement::FINDING, Repair::Discard("the host's retirement may need a pass")),
     (&DatabaseTrust::FINDING, Repair::Doubt),
     (&HostPorts::FINDING, Repair::RelistPorts),
     (&findings::Reached::FINDING, Repair::LeaveRollout),
@@ -101,6 +102,7 @@ const HOST_FINDINGS: &[(&dyn Key, Repair)] = &[
     (&SYSTEM_DISK, Repair::Discard("the site no longer knows which disk has the tenant's system")),
     (&HardwareSummary::FINDING, Repair::SummariseHardware),
     (&KnownFaults::FINDING, READ_AGAIN),
+    (&hardware::KnownDetectors::FINDING, READ_AGAIN),
     (&hardware::Standing::FINDING, READ_AGAIN),
     (&hardware::Standing::EXCUSED, Repair::Discard("the host's failed updates stop other updates again")),
     (&UpdateStep::FINDING, READ_AGAIN),
@@ -119,6 +121,7 @@ const HOST_FINDINGS: &[(&dyn Key, Repair)] = &[
     (&findings::FACTORY_RESET, Repair::Discard("no BMC counts as reset")),
     (&Flag::plain(FindingId::of(rules::Host::cleaning_due)), Repair::SetFlag),
     (&Flag::plain(FindingId::of(rules::Host::is_new)), Repair::SetFlag),
+    (&Flag::plain(FindingId::TENANT_SYSTEM), Repair::SetFlag),
     (&Flag::plain(FindingId::RELOCK), Repair::SetFlag),
     (&Flag::plain(FindingId::DPU_FORGOTTEN), Repair::SetFlag),
     (&Flag::plain(FindingId::LOGINS_DELETED), Repair::SetFlag),

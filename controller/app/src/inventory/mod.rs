@@ -22,7 +22,7 @@ use self::{
     shared_addresses::refuse_shared,
 };
 use crate::{
-    bmc_identity::note_description,
+    bmc_identity::{carry_keys, note_description},
     change::{Change, ChangeContext},
     network::give_dpu_addresses,
 };
@@ -132,6 +132,7 @@ pub(crate) async fn add_hosts_in<'a>(
     }
     let (same, hosts): (Vec<_>, Vec<_>) = hosts.iter().partition(|new| tx.is_described(new, &site_before));
     refuse_shared(&site_before, &hosts)?;
+    carry_keys(&mut tx, &site_before, &hosts).await?;
     let mut known = KnownMachines::new(Arc::clone(&site_before), &mut tx).await?;
     let (mut counts, mut new, mut others) = (AddedHosts::default(), Vec::new(), Vec::new());
     counts.unchanged = u32::try_from(same.len()).unwrap_or(u32::MAX);

@@ -4,14 +4,17 @@ use std::{sync::Arc, time::Duration};
 
 use bmc::{
     BmcError,
-    sensors::{Health, LogEntry, Pace, Part, Sensors, faults},
+    sensors::{Fault, Health, LogEntry, Pace, Part, Reading, Sensors, faults},
 };
-use fleet::{HostRecord, hardware::KnownFaults};
+use fleet::{
+    HostRecord,
+    hardware::{KnownDetectors, KnownFaults},
+};
 use proto::site;
 use store::Store;
 use tokio::sync::{Semaphore, SemaphorePermit};
 
-use super::watch::pace;
+use super::watch::{note_missing_detectors, pace};
 use crate::{
     bmc_identity,
     ops::{Caller, OpError, Permission, cached_host},
@@ -28,6 +31,8 @@ pub struct SensorQuery {
     store: Store,
     bmc: Arc<dyn Sensors>,
     room: Arc<Semaphore>,
+    /// The driver runs, so what it has stored is current.
+    is_watched: bool,
 }
 
 /// A request that may read a host's BMC. It counts against the limit until it is dropped.
@@ -41,16 +46,33 @@ impl SensorQuery {
     /// For the hosts of a site.
     #[must_use]
     pub fn new(site: &Site, bmc: Arc<dyn Sensors>) -> Self {
-        Self { store: site.store().clone(), bmc, room: Arc::new(Semaphore::new(MAX_REQUESTS)) }
+        Self {
+            store: site.store().clone(),
+            bmc,
+            room: Arc::new(Semaphore::new(MAX_REQUESTS)),
+            is_watched: site.switches().sensors,
+        }
     }
 
-    /// All parts of a host, and their faults.
+    /// All parts of a host, and their faults, including stored ones that have yet to end.
     pub async fn sensors(&self, caller: &Caller, host: &str) -> Result<site::HostSensors, OpError> {
         let query = self.begin(caller, host).await?;
-        let reading = self.bmc.full(&query.record.host.bmc, &query.pace).await.map_err(unavailable)?;
+        let mut reading = self.bmc.full(&query.record.host.bmc, &query.pace).await.map_err(unavailable)?;
         let known = KnownFaults::of(&query.record);
+        let mut all = faults(&reading.parts);
+        if self.is_watched {
+            note_missing_detectors(&query.record, &KnownDetectors::shown_by(&reading), &mut reading);
+            for stored in known.all() {
+                if !all.iter().any(|fault| known.same_as(fault) == Some(stored)) {
+                    let mut fault = stored.fault.clone();
+                    fault.message = former_reason(&reading, &fault).to_owned();
+                    all.push(fault);
+                }
+            }
+            all.sort();
+        }
         Ok(site::HostSensors {
-            faults: faults(&reading.parts).iter().map(|fault| known.shown(fault)).collect(),
+            faults: all.iter().map(|fault| known.shown(fault)).collect(),
             parts: reading.parts.into_iter().map(shown).collect(),
             unread: reading.unread,
         })
@@ -79,6 +101,15 @@ impl SensorQuery {
         let busy = |_| OpError::Unavailable(format!("{MAX_REQUESTS} BMCs are being read for others: try again"));
         let pace = pace(&self.store, &record.host.id, LIMIT);
         Ok(Admitted { record, pace, _room: self.room.try_acquire().map_err(busy)? })
+    }
+}
+
+/// Says why a stored fault is listed although the reading does not have it.
+fn former_reason(reading: &Reading, fault: &Fault) -> &'static str {
+    if reading.shows_end_of(fault) {
+        "the BMC no longer reports it"
+    } else {
+        "the BMC has not called the part well since"
     }
 }
 

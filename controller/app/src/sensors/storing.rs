@@ -3,10 +3,14 @@
 use std::{collections::HashMap, sync::Arc};
 
 use bmc::sensors::FaultClass;
-use fleet::{Finding, FindingId, HostRecord, hardware::KnownFaults};
+use fleet::{
+    Finding, FindingId, HostRecord,
+    hardware::{KnownDetectors, KnownFaults},
+};
 use store::{Author, DirtyHosts, Store, StoreError};
 use types::Timestamp;
 
+use super::account::Coverage;
 use crate::change::{Change, ChangeContext};
 
 /// Faults that one audit event names.
@@ -25,41 +29,66 @@ impl FaultWriter {
         Ok(tx.host(&record.host.id).await?.map(|_| tx))
     }
 
-    /// Replaces a host's faults, with an audit event for those that begin or end.
+    /// Replaces a host's faults, with an audit event for those that begin or end. Returns false if the stored faults are
+    /// no longer `before`, as after a waiver.
     pub(super) async fn faults(
         &self,
         record: &HostRecord,
         before: &KnownFaults,
         after: &KnownFaults,
-    ) -> Result<(), StoreError> {
-        let author = Author::controller("its BMC reports that");
-        let Some(mut tx) = self.begin(record, Some(&author)).await? else { return Ok(()) };
+    ) -> Result<bool, StoreError> {
+        let mut changes = Vec::new();
+        for (verb, faults) in [("began", only_in(after, before)), ("ended", only_in(before, after))] {
+            if !faults.is_empty() {
+                changes.push(format!("hardware fault {verb}: {faults}"));
+            }
+        }
+        let author = if changes.is_empty() { None } else { Some(Author::controller("its BMC reports that")) };
+        let Some(mut tx) = self.begin(record, author.as_ref()).await? else { return Ok(true) };
+        if KnownFaults::of(&tx.host_record(&record.host.id).await?) != *before {
+            return Ok(false);
+        }
         if after.all().is_empty() {
             tx.remove_finding(&record.host.id, FindingId::PART_FAULTS).await?;
         } else {
             tx.put_finding(&record.host.id, &KnownFaults::FINDING.finding(after, Timestamp::now())).await?;
         }
-        let changes = [("began", only_in(after, before)), ("ended", only_in(before, after))];
-        let changes = changes.iter().filter(|(_, faults)| !faults.is_empty());
-        let changes: Vec<_> = changes.map(|(verb, faults)| format!("hardware fault {verb}: {faults}")).collect();
-        tx.describe(changes.join("; "));
-        tx.commit().await
+        if !changes.is_empty() {
+            tx.describe(changes.join("; "));
+        }
+        tx.commit().await?;
+        Ok(true)
     }
 
-    /// Notes since when and why a host's BMC could not be read, or that it can be.
-    pub(super) async fn unread(
-        &self,
-        record: &HostRecord,
-        unread: Option<(Timestamp, String)>,
-    ) -> Result<(), StoreError> {
-        if record.finding(&record.host.id, FindingId::SENSORS_UNREAD).is_some() == unread.is_some() {
+    /// Remembers a host's leak detectors, unless some that it had are missing.
+    pub(super) async fn detectors(&self, record: &HostRecord, shown: &KnownDetectors) -> Result<(), StoreError> {
+        let Ok(known) = KnownDetectors::FINDING.read_or_default(record) else { return Ok(()) };
+        if known == *shown || !known.missing_from(shown).is_empty() {
             return Ok(());
         }
         let Some(mut tx) = self.begin(record, None).await? else { return Ok(()) };
-        match unread {
-            Some((since, why)) => {
-                tx.put_finding(&record.host.id, &Finding::new(FindingId::SENSORS_UNREAD, why, since)).await?
+        tx.put_finding(&record.host.id, &KnownDetectors::FINDING.finding(shown, Timestamp::now())).await?;
+        tx.commit().await
+    }
+
+    /// Notes since when and why a host's BMC has not been read completely, or that it has been.
+    pub(super) async fn coverage(&self, record: &HostRecord, coverage: Coverage) -> Result<(), StoreError> {
+        let stored = record.finding(&record.host.id, FindingId::SENSORS_UNREAD);
+        let wanted = match coverage {
+            Coverage::Undecided => return Ok(()),
+            Coverage::Read => None,
+            Coverage::Unread { since, why } => {
+                // A restart of the controller does not shorten the time, and a clock that was set back does not stop it.
+                let since = stored.map_or(since, |stored| stored.at).min(Timestamp::now());
+                Some(Finding::new(FindingId::SENSORS_UNREAD, why, since))
             }
+        };
+        if stored == wanted.as_ref() {
+            return Ok(());
+        }
+        let Some(mut tx) = self.begin(record, None).await? else { return Ok(()) };
+        match wanted {
+            Some(finding) => tx.put_finding(&record.host.id, &finding).await?,
             None => drop(tx.remove_finding(&record.host.id, FindingId::SENSORS_UNREAD).await?),
         }
         tx.commit().await
@@ -68,7 +97,7 @@ impl FaultWriter {
     /// Tells each host how many in its rack have a leak.
     pub(super) async fn rack_leaks(&self, records: &[Arc<HostRecord>]) -> Result<(), StoreError> {
         let mut leaking: HashMap<&str, u64> = HashMap::new();
-        for record in records.iter().filter(|record| KnownFaults::of(record).with(FaultClass::Leak).next().is_some()) {
+        for record in records.iter().filter(|record| KnownFaults::of(record).has_counting(FaultClass::Leak)) {
             if let Some(rack) = record.host.rack.as_deref() {
                 *leaking.entry(rack).or_default() += 1;
             }
@@ -93,8 +122,8 @@ impl FaultWriter {
 }
 
 fn only_in(faults: &KnownFaults, others: &KnownFaults) -> String {
-    let own: Vec<_> =
-        faults.all().iter().map(|known| &known.fault).filter(|fault| others.same_as(fault).is_none()).collect();
+    let heeded = faults.all().iter().filter(|known| !known.is_ignored);
+    let own: Vec<_> = heeded.map(|known| &known.fault).filter(|fault| others.same_as(fault).is_none()).collect();
     let named = own.iter().take(MAX_NAMED).map(|fault| format!("{} ({})", fault.part, fault.class.name()));
     let more = (own.len() > MAX_NAMED).then(|| format!("and {} more", own.len() - MAX_NAMED));
     named.chain(more).collect::<Vec<_>>().join(", ")

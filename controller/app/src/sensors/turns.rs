@@ -9,10 +9,23 @@ use bmc::sensors::{Layout, Reading};
 use fleet::{SensorSettings, hardware::Pass};
 use types::Timestamp;
 
-/// A BMC counts as unread after so many quick passes in a row have failed.
-const FAILURES: u32 = 5;
+use super::account::Account;
+
 /// While a host has a fault or was not read completely, a full pass follows so many quick ones.
 const QUICK_PER_FULL: u32 = 10;
+/// A BMC that starts can hide its leak detection. One without detectors is searched in so many quick passes after a
+/// failure, and once in so many otherwise.
+const SEARCH_PASSES: u32 = 10;
+
+/// What a full pass leaves to do.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Outlook {
+    /// It has read all, and the host has no fault.
+    Settled,
+    Unsettled,
+    /// A fault ends if its part is still well after this time.
+    Quiet(Duration),
+}
 
 /// What is remembered of one host between passes.
 #[derive(Debug)]
@@ -20,13 +33,18 @@ pub(super) struct Turns {
     /// `None` while such a pass runs.
     quick_at: Option<Instant>,
     full_at: Option<Instant>,
-    /// A quick pass has seen a change while a full one ran.
-    is_outdated: bool,
+    /// Something has changed since the last full pass began.
+    pub(super) is_outdated: bool,
     pub(super) layout: Option<Layout>,
     /// Of the health that the last quick pass has seen.
     digest: Option<u64>,
-    failures: u32,
-    failing_since: Timestamp,
+    /// The last quick pass has read nothing.
+    is_silent: bool,
+    /// So many quick passes in a row were complete.
+    calm_passes: u32,
+    /// An operator has last asked for a retry at this time.
+    retried_at: Option<Timestamp>,
+    pub(super) account: Account,
 }
 
 fn digest(value: impl Hash) -> u64 {
@@ -45,14 +63,16 @@ impl Turns {
             is_outdated: false,
             layout: None,
             digest: None,
-            failures: 0,
-            failing_since: Timestamp::default(),
+            is_silent: false,
+            calm_passes: SEARCH_PASSES + u32::try_from(digest(name) % u64::from(SEARCH_PASSES)).unwrap_or_default(),
+            retried_at: None,
+            account: Account::default(),
         }
     }
 
-    /// Since when a pass is due. A BMC that fails the quick ones gets no full one.
+    /// Since when a pass is due. A BMC that answers no quick one gets no full one.
     pub(super) fn due(&self, pass: Pass, now: Instant) -> Option<Instant> {
-        if pass != Pass::Quick && !self.is_read() {
+        if pass != Pass::Quick && self.is_silent {
             return None;
         }
         let at = if pass == Pass::Quick { self.quick_at } else { self.full_at };
@@ -68,57 +88,71 @@ impl Turns {
         }
     }
 
-    /// Ends a quick pass that was due at `due`. Without a reading, it has failed.
-    pub(super) fn end_quick(
-        &mut self,
-        reading: Option<&Reading>,
-        due: Instant,
-        settings: &SensorSettings,
-        now: Instant,
-    ) {
+    /// Ends a quick pass that was due at `due`.
+    pub(super) fn end_quick(&mut self, reading: &Reading, due: Instant, settings: &SensorSettings, now: Instant) {
         self.quick_at = Some((due + settings.interval()).max(now + settings.interval() / 2));
-        self.layout = reading.and_then(|reading| reading.layout.clone());
-        let Some(reading) = reading.filter(|reading| !reading.parts.is_empty()) else {
-            if self.failures == 0 {
-                self.failing_since = Timestamp::now();
-            }
-            self.failures = self.failures.saturating_add(1);
+        let has_recovered = reading.is_complete() && self.account.fails_quick_passes();
+        self.account.note(Pass::Quick, reading, Timestamp::now());
+        self.calm_passes = if reading.is_complete() { self.calm_passes.wrapping_add(1) } else { 0 };
+        if reading.layout.is_some() || !self.knows_detectors() {
+            self.layout.clone_from(&reading.layout);
+        }
+        let is_time_to_search = self.calm_passes < SEARCH_PASSES || self.calm_passes.is_multiple_of(SEARCH_PASSES);
+        if is_time_to_search && !self.knows_detectors() {
+            self.search_again();
+        }
+        self.is_silent = reading.parts.is_empty();
+        if self.is_silent {
             return;
-        };
+        }
         let seen: Vec<_> = reading.parts.iter().map(|part| (&part.path, part.health, &part.message)).collect();
         let seen = digest((seen, reading.is_off));
-        let had_failed = self.failures >= FAILURES;
-        self.failures = 0;
-        if self.digest.replace(seen).is_some_and(|before| before != seen) || had_failed {
-            self.full_at = self.full_at.map(|at| at.min(now));
-            self.is_outdated = true;
+        if self.digest.replace(seen).is_some_and(|before| before != seen) || has_recovered {
+            self.hasten_full(now);
         }
     }
 
-    /// Ends a full pass. `is_settled` says that it has read all and found no fault.
-    pub(super) fn end_full(&mut self, is_settled: bool, settings: &SensorSettings, now: Instant) {
+    pub(super) fn end_full(&mut self, reading: &Reading, outlook: Outlook, settings: &SensorSettings, now: Instant) {
+        self.account.note(Pass::Full, reading, Timestamp::now());
+        // A full pass has more time for its search.
+        if reading.is_complete() || !self.knows_detectors() {
+            self.layout.clone_from(&reading.layout);
+        }
         let soon = settings.full_interval().min(settings.interval() * QUICK_PER_FULL);
-        let pause = match (self.is_outdated, is_settled) {
-            (true, _) => Duration::ZERO,
-            (false, true) => settings.full_interval(),
-            (false, false) => soon,
+        let pause = match outlook {
+            _ if self.is_outdated => Duration::ZERO,
+            // A pass that was skipped or got no answer has cost next to nothing.
+            _ if reading.parts.is_empty() => soon.min(settings.interval()),
+            Outlook::Settled => settings.full_interval(),
+            Outlook::Unsettled => soon,
+            Outlook::Quiet(time) => soon.min(time),
         };
         self.full_at = Some(now + pause);
     }
 
-    /// Leaves a host alone for an interval.
-    pub(super) fn skip(&mut self, settings: &SensorSettings, now: Instant) {
-        let later = |at: Instant| at.max(now + settings.interval());
-        self.quick_at = self.quick_at.map(later);
-        self.full_at = self.full_at.map(later);
+    /// Has the next quick pass look for leak detectors.
+    pub(super) fn search_again(&mut self) {
+        if let Some(layout) = &mut self.layout {
+            layout.search_again();
+        }
     }
 
-    /// Since when its BMC could not be read, once that is more than a passing failure.
-    pub(super) fn unread_since(&self) -> Option<Timestamp> {
-        (self.failures >= FAILURES).then_some(self.failing_since)
+    /// Has all parts read anew if an operator has asked for a retry since the last call.
+    pub(super) fn follow_retry(&mut self, retried_at: Option<Timestamp>, now: Instant) {
+        if self.retried_at != retried_at {
+            self.retried_at = retried_at;
+            self.account.forget_links();
+            self.hasten_full(now);
+        }
     }
 
-    pub(super) fn is_read(&self) -> bool {
-        self.failures == 0
+    /// Makes a full pass due now, or as soon as the running one has ended.
+    pub(super) fn hasten_full(&mut self, now: Instant) {
+        self.full_at = self.full_at.map(|at| at.min(now));
+        self.is_outdated = true;
+    }
+
+    fn knows_detectors(&self) -> bool {
+        self.layout.as_ref().is_some_and(Layout::has_leak_detectors)
     }
 }

@@ -2,29 +2,32 @@
 
 use std::{
     collections::{BTreeMap, HashMap},
+    fmt::Display,
     sync::{Arc, Mutex, PoisonError},
     time::{Duration, Instant},
 };
 
 use async_trait::async_trait;
-use bmc::{
-    BmcError,
-    sensors::{FaultClass, Pace, Reading, Sensors},
-};
+use bmc::sensors::{Fault, FaultClass, Pace, Reading, Sensors};
 use fleet::{
     ActionStatus, FindingId, HostRecord, SensorSettings, SiteCache,
-    hardware::{KnownFaults, Pass},
+    hardware::{KnownDetectors, KnownFaults, Pass},
 };
 use proto::MachineId;
 use store::{Store, StoreError};
 use tokio::task::{Id, JoinSet};
 use types::Timestamp;
 
-use super::{storing::FaultWriter, turns::Turns};
+use super::{
+    account::Coverage,
+    admission::{admit, check_bmc, is_leaving},
+    false_alarms::is_ignored,
+    storing::FaultWriter,
+    turns::{Outlook, Turns},
+};
 use crate::{
-    bmc_identity,
     driver::{Driver, Needs, PassError, Schedule},
-    management::ManagementNetwork,
+    facts,
     site::Site,
 };
 
@@ -40,6 +43,10 @@ const QUICK: Limits = Limits { hosts: 256, time: Duration::from_secs(60) };
 const FULL: Limits = Limits { hosts: 32, time: Duration::from_secs(600) };
 /// An action that has no result after so long no longer keeps the BMC busy.
 const ACTION_LIMIT: Duration = Duration::from_secs(30);
+/// The rules' name for how long a part has to be well before its fault ends.
+const QUIET_TIME: &str = "fault_quiet_time";
+/// Under rules without that time, it is as long as so many quick passes.
+const QUIET_PASSES: u32 = 3;
 
 /// What the driver has seen, for metrics.
 #[derive(Debug, Clone, Default)]
@@ -47,7 +54,7 @@ const ACTION_LIMIT: Duration = Duration::from_secs(30);
 pub struct SensorFigures {
     /// Hosts by the classes of their faults.
     pub hosts: BTreeMap<&'static str, u64>,
-    /// Hosts whose BMCs cannot be read.
+    /// Hosts whose BMCs are not read completely.
     pub unread: u64,
     /// Quick passes that have ended.
     pub quick_passes: u64,
@@ -62,12 +69,14 @@ struct HostPass {
     host: MachineId,
     pass: Pass,
     due: Instant,
+    /// It is a full pass that follows a change.
+    is_urgent: bool,
 }
 
 /// Reads each host's BMC in turn, and stores the faults that begin and end.
 pub struct SensorWatch {
     writer: FaultWriter,
-    management: ManagementNetwork,
+    site: Site,
     bmc: Arc<dyn Sensors>,
     settings: SensorSettings,
     turns: HashMap<MachineId, Turns>,
@@ -75,7 +84,7 @@ pub struct SensorWatch {
     list_at: Instant,
     /// Each reading is awaited where it begins, and gets no task.
     is_one_by_one: bool,
-    tasks: JoinSet<Result<Reading, BmcError>>,
+    tasks: JoinSet<Reading>,
     running: HashMap<Id, HostPass>,
     figures: Arc<Mutex<SensorFigures>>,
 }
@@ -86,7 +95,7 @@ impl SensorWatch {
     pub fn new(site: &Site, bmc: Arc<dyn Sensors>, settings: SensorSettings) -> Self {
         Self {
             writer: FaultWriter { store: site.store().clone(), dirty: site.dirty().clone() },
-            management: site.management().clone(),
+            site: site.clone(),
             bmc,
             settings,
             turns: HashMap::new(),
@@ -114,6 +123,16 @@ impl SensorWatch {
         change(&mut self.figures.lock().unwrap_or_else(PoisonError::into_inner));
     }
 
+    fn count_pass(&self, pass: Pass) {
+        self.count(|figures| {
+            if pass == Pass::Quick {
+                figures.quick_passes += 1;
+            } else {
+                figures.full_passes += 1;
+            }
+        });
+    }
+
     async fn list(&mut self, site: &SiteCache, now: Instant) -> Result<(), StoreError> {
         let mut records = site.all();
         if self.is_one_by_one {
@@ -125,9 +144,10 @@ impl SensorWatch {
         for record in &records {
             let id = &record.host.id;
             let faults = KnownFaults::of(record);
-            let turns = former.remove(id).unwrap_or_else(|| Turns::new(&record.host.name, &self.settings, now));
+            let mut turns = former.remove(id).unwrap_or_else(|| Turns::new(&record.host.name, &self.settings, now));
+            turns.follow_retry(record.finding(id, FindingId::BMC_RETRY).map(|retry| retry.at), now);
             self.turns.insert(id.clone(), turns);
-            for class in FaultClass::ALL.into_iter().filter(|class| faults.with(*class).next().is_some()) {
+            for class in FaultClass::ALL.into_iter().filter(|class| faults.has_counting(*class)) {
                 *hosts.entry(class.name()).or_default() += 1;
             }
             unread += u64::from(record.finding(id, FindingId::SENSORS_UNREAD).is_some());
@@ -141,16 +161,22 @@ impl SensorWatch {
         Ok(())
     }
 
-    /// Returns the passes of a kind that are due. Those that have waited longest come first.
+    /// Returns the passes of a kind that are due. Urgent ones come first, and then those that have waited longest.
     fn due(&self, pass: Pass, now: Instant) -> Vec<HostPass> {
         let mut all = Vec::new();
         for (host, turns) in &self.turns {
             if let Some(due) = turns.due(pass, now) {
-                all.push(HostPass { host: host.clone(), pass, due });
+                all.push(HostPass {
+                    host: host.clone(),
+                    pass,
+                    due,
+                    is_urgent: pass == Pass::Full && turns.is_outdated,
+                });
             }
         }
         all.sort_unstable_by(|one, other| {
-            one.due.cmp(&other.due).then_with(|| one.host.as_str().cmp(other.host.as_str()))
+            let by_need = other.is_urgent.cmp(&one.is_urgent).then(one.due.cmp(&other.due));
+            by_need.then_with(|| one.host.as_str().cmp(other.host.as_str()))
         });
         all
     }
@@ -169,26 +195,31 @@ impl SensorWatch {
                 break;
             }
             let Some(turns) = self.turns.get_mut(&next.host) else { continue };
-            let Some(record) = site.host(&next.host).filter(|record| may_be_read(record)) else {
-                turns.skip(&self.settings, now);
-                continue;
-            };
-            let Ok(permit) = self.management.explore(site, &record.host.bmc) else {
-                turns.skip(&self.settings, now);
-                continue;
-            };
+            let Some(record) = site.host(&next.host) else { continue };
             turns.begin(pass);
-            let bmc = Arc::clone(&self.bmc);
             let layout = turns.layout.clone();
+            let permit = match check_bmc(&record).and_then(|()| admit(&self.site, site, &record)) {
+                Ok(permit) => permit,
+                Err(obstacle) => {
+                    self.end(next, nothing_read(&obstacle)).await?;
+                    continue;
+                }
+            };
+            let bmc = Arc::clone(&self.bmc);
             let pace = pace(&self.writer.store, &next.host, limits.time);
             let reading = async move {
                 let _permit = permit;
                 let access = &record.host.bmc;
-                if pass == Pass::Quick { bmc.quick(access, layout, &pace).await } else { bmc.full(access, &pace).await }
+                let read = if pass == Pass::Quick {
+                    bmc.quick(access, layout, &pace).await
+                } else {
+                    bmc.full(access, &pace).await
+                };
+                read.unwrap_or_else(|error| nothing_read(&error))
             };
             if self.is_one_by_one {
-                let read = reading.await.map_err(|error| error.to_string());
-                self.end(next, read).await?;
+                self.count_pass(pass);
+                self.end(next, reading.await).await?;
             } else {
                 let task = self.tasks.spawn(reading);
                 self.running.insert(task.id(), next);
@@ -199,57 +230,97 @@ impl SensorWatch {
     }
 
     /// Ends the pass that a task has run.
-    async fn end_task(&mut self, task: Id, read: Result<Reading, String>) -> Result<(), StoreError> {
+    async fn end_task(&mut self, task: Id, reading: Reading) -> Result<(), StoreError> {
         let Some(ended) = self.running.remove(&task) else { return Ok(()) };
-        self.end(ended, read).await
+        self.count_pass(ended.pass);
+        self.end(ended, reading).await
     }
 
-    async fn end(
-        &mut self,
-        HostPass { host, pass, due }: HostPass,
-        read: Result<Reading, String>,
-    ) -> Result<(), StoreError> {
+    /// Sets the host's next turn before anything is stored, so that a failure of the database does not end its watch.
+    async fn end(&mut self, ended: HostPass, mut reading: Reading) -> Result<(), StoreError> {
+        let HostPass { host, pass, due, .. } = ended;
         let now = types::steady_now();
-        let record = self.writer.store.cached_now().and_then(|site| site.host(&host));
-        let before = record.as_deref().map(KnownFaults::of).unwrap_or_default();
-        let after =
-            read.as_ref().map_or_else(|_| before.clone(), |reading| before.after(pass, reading, Timestamp::now()));
-        self.count(|figures| {
-            if pass == Pass::Quick {
-                figures.quick_passes += 1;
-            } else {
-                figures.full_passes += 1;
-            }
-        });
-        let Some(turns) = self.turns.get_mut(&host) else { return Ok(()) };
-        if pass == Pass::Quick {
-            turns.end_quick(read.as_ref().ok(), due, &self.settings, now);
-        } else {
-            // A change counts as settled only once it is known to be stored.
-            let is_complete = read.as_ref().is_ok_and(|reading| reading.unread.is_empty());
-            turns.end_full(is_complete && after.all().is_empty() && before.all().is_empty(), &self.settings, now);
+        let Some(record) = self.writer.store.cached_now().and_then(|site| site.host(&host)) else {
+            // If the host still exists, the next list gives it new turns.
+            self.turns.remove(&host);
+            return Ok(());
+        };
+        // The pass itself may have met a new key.
+        if let Err(obstacle) = check_bmc(&record) {
+            reading = nothing_read(&obstacle);
         }
-        let is_read = turns.is_read();
-        let unread_since = turns.unread_since();
-        let Some(record) = record else { return Ok(()) };
+        let Some(mut turns) = self.turns.remove(&host) else { return Ok(()) };
+        let detectors = KnownDetectors::shown_by(&reading);
+        let lacks_detectors = pass == Pass::Quick && note_missing_detectors(&record, &detectors, &mut reading);
+        if pass == Pass::Full {
+            turns.account.check_links(&mut reading);
+        }
+        let before = KnownFaults::of(&record);
+        let after = self.faults_after(&record, &before, pass, &reading);
+        if pass == Pass::Quick {
+            turns.end_quick(&reading, due, &self.settings, now);
+        } else {
+            turns.end_full(&reading, self.outlook(&record, &reading, &before, &after), &self.settings, now);
+        }
+        if lacks_detectors {
+            turns.search_again();
+        }
+        let coverage = if is_leaving(&self.site, &record) { Coverage::Read } else { turns.account.coverage() };
+        self.turns.insert(host.clone(), turns);
+
         // Faults that cannot be read are not replaced: a pass reads only some parts, and would clear the others.
         if after != before && KnownFaults::FINDING.read(&record).is_ok() {
-            self.writer.faults(&record, &before, &after).await?;
+            let is_stored = self.writer.faults(&record, &before, &after).await?;
+            if !is_stored && let Some(turns) = self.turns.get_mut(&host) {
+                turns.hasten_full(now);
+            }
             self.list_at = now;
         }
-        if pass == Pass::Quick && (is_read || unread_since.is_some()) {
-            let why = read.map_or_else(|error| error, |reading| reading.unread.join("; "));
-            self.writer.unread(&record, unread_since.map(|since| (since, why))).await?;
+        self.writer.detectors(&record, &detectors).await?;
+        self.writer.coverage(&record, coverage).await
+    }
+
+    fn quiet_time(&self, record: &HostRecord) -> Duration {
+        match self.site.packs().rules().of(record).timeout(QUIET_TIME) {
+            Some(seconds) => Duration::from_secs(u64::try_from(seconds).unwrap_or_default()),
+            None => self.settings.interval() * QUIET_PASSES,
         }
-        Ok(())
+    }
+
+    fn faults_after(&self, record: &HostRecord, before: &KnownFaults, pass: Pass, reading: &Reading) -> KnownFaults {
+        let now = Timestamp::now();
+        let rules = self.site.packs().rules().of(record);
+        let is_false_alarm =
+            |fault: &Fault| is_ignored(&rules, facts::snapshot(record, self.site.switches(), now), fault);
+        before.after_under_rules(pass, reading, self.quiet_time(record), &is_false_alarm, now)
+    }
+
+    fn outlook(&self, record: &HostRecord, reading: &Reading, before: &KnownFaults, after: &KnownFaults) -> Outlook {
+        let of_parts = after.all().iter().filter(|known| !known.fault.is_of_leak_detector());
+        if let Some(since) = of_parts.filter_map(|known| known.quiet_since).min() {
+            let elapsed = Timestamp::now().since(Timestamp::from_micros(since));
+            return Outlook::Quiet(self.quiet_time(record).saturating_sub(elapsed));
+        }
+        // A change counts as settled only once it is known to be stored.
+        let is_well = after.all().is_empty() && before.all().is_empty();
+        if is_well && reading.is_complete() { Outlook::Settled } else { Outlook::Unsettled }
     }
 }
 
-/// A BMC that may be another machine's would give this host that one's faults.
-fn may_be_read(record: &HostRecord) -> bool {
-    !record.host.bmc.url.is_empty()
-        && record.finding(&record.host.id, FindingId::LOGINS_DELETED).is_none()
-        && bmc_identity::doubt(record, &record.host.id).is_none()
+fn nothing_read(why: &dyn Display) -> Reading {
+    let mut reading = Reading::default();
+    reading.unread.push(why.to_string());
+    reading
+}
+
+/// Makes a reading incomplete that lacks leak detectors which the host has had. Returns whether it has done so.
+pub(super) fn note_missing_detectors(record: &HostRecord, shown: &KnownDetectors, reading: &mut Reading) -> bool {
+    let missing = KnownDetectors::FINDING.read_or_default(record).unwrap_or_default().missing_from(shown);
+    if missing.is_empty() || reading.parts.is_empty() {
+        return false;
+    }
+    reading.unread.push(format!("the BMC has not shown {}", missing.join(", ")));
+    true
 }
 
 /// Has a pass wait while an action of the lifecycle runs on the host's BMC.
@@ -279,8 +350,8 @@ impl Driver for SensorWatch {
     async fn pass(&mut self) -> Result<(), PassError> {
         while let Some(ended) = self.tasks.try_join_next_with_id() {
             match ended {
-                Ok((task, read)) => self.end_task(task, read.map_err(|error| error.to_string())).await?,
-                Err(error) => self.end_task(error.id(), Err(error.to_string())).await?,
+                Ok((task, reading)) => self.end_task(task, reading).await?,
+                Err(error) => self.end_task(error.id(), nothing_read(&error)).await?,
             }
         }
         let site = self.writer.store.cached().await?;

@@ -54,7 +54,11 @@ impl Fault {
     /// Whether a quick pass finds and clears it.
     #[must_use]
     pub fn is_of_leak_detector(&self) -> bool {
-        self.part.split(' ').next() == Some(PartKind::LeakDetector.name())
+        self.is_of(PartKind::LeakDetector)
+    }
+
+    pub(super) fn is_of(&self, kind: PartKind) -> bool {
+        self.part.split(' ').next() == Some(kind.name())
     }
 }
 
@@ -62,51 +66,80 @@ impl Fault {
 /// because of another part is none.
 #[must_use]
 pub fn faults(parts: &[Part]) -> Vec<Fault> {
-    let bad: Vec<&Part> = parts.iter().filter(|part| part.health > Some(Health::Ok) && !part.is_absent()).collect();
-    let causes = bad.iter().filter(|part| !bad.iter().any(|other| other.path != part.path && explains(other, part)));
-    let mut faults: Vec<_> = causes.map(|part| fault(part)).collect();
+    let bad: Vec<&Part> = parts.iter().filter(|part| class_of(part).is_some()).collect();
+    // A sensor without a reading can be a dead probe or a dead fan. The system's health tells which, so neither that
+    // sensor nor an open chassis may stand in for it.
+    let has_dead_sensor = bad.iter().any(|part| part.kind == PartKind::Sensor && part.reading.is_none());
+    let can_explain = |cause: &Part, part: &Part| match class_of(cause) {
+        Some(FaultClass::Broken) => false,
+        Some(FaultClass::Intrusion) => !has_dead_sensor || part.is_intrusion,
+        _ => cause.kind != PartKind::EccMode,
+    };
+    let is_explained = |part: &Part| {
+        bad.iter().any(|cause| cause.path != part.path && can_explain(cause, part) && explains(cause, part))
+    };
+    let mut faults: Vec<_> = bad.iter().filter(|part| !is_explained(part)).filter_map(|part| fault(part)).collect();
     faults.sort();
     faults
 }
 
 /// Whether one bad part is the reason for another, or names its reason better.
 fn explains(cause: &Part, part: &Part) -> bool {
-    use PartKind::{Chassis, Drive, Event, Storage, System};
-    let sums_up = |part: &Part| matches!(part.kind, System | Chassis | Storage);
-    if cause.health < part.health {
+    use PartKind::{Chassis, Drive, Event, LeakDetector, Storage, StorageController, System};
+    if cause.health < part.health || part.kind == LeakDetector {
         return false;
     }
     if !part.message.is_empty() {
         return cause.kind == Chassis && part.kind != Chassis && cause.message == part.message;
     }
-    let is_within = cause.path.strip_prefix(&part.path).is_some_and(|rest| rest.starts_with(['/', '#']));
+    let is_within = |path: &str| cause.path.strip_prefix(path).is_some_and(|rest| rest.starts_with(['/', '#']));
     match part.kind {
         Chassis if part.is_intrusion => cause.kind == Event && cause.is_intrusion,
         // Of a system and its chassis, which are bad for no known reason, the system stays.
         System => !cause.is_whole || cause.is_intrusion || !cause.message.is_empty(),
-        Chassis if part.is_whole => cause.kind == System || !sums_up(cause) || !cause.is_whole,
-        Chassis => is_within,
-        Storage => cause.kind == Drive,
+        Chassis if part.is_whole => cause.kind == System || !cause.is_whole,
+        // What a chassis contains can have any path.
+        Chassis if part.is_rollup => {
+            is_within(&part.path) || !(cause.is_whole || cause.is_rollup || cause.is_intrusion)
+        }
+        Chassis => is_within(&part.path),
+        Storage => cause.kind == Drive || is_within(&part.path),
+        // An iLO shows each NVMe drive with a controller that has the drive's health.
+        StorageController => cause.kind == Drive && is_within(storage_of(&part.path)),
         _ => false,
     }
 }
 
-fn fault(part: &Part) -> Fault {
-    let class = match part.kind {
-        _ if part.is_intrusion => FaultClass::Intrusion,
-        PartKind::LeakDetector if part.works() => FaultClass::Leak,
-        PartKind::LeakDetector => FaultClass::Broken,
-        PartKind::Sensor if part.reading.is_none() => FaultClass::Broken,
-        _ if part.health == Some(Health::Critical) => FaultClass::Critical,
-        _ => FaultClass::Warning,
-    };
+/// Returns the path of the storage that has this controller.
+fn storage_of(controller: &str) -> &str {
+    let split = controller.split_once('#').or_else(|| controller.split_once("/Controllers/"));
+    split.map_or(controller, |(storage, _)| storage)
+}
+
+/// Returns what is wrong with a part by itself, if anything is.
+pub(super) fn class_of(part: &Part) -> Option<FaultClass> {
+    match part.kind {
+        _ if part.is_absent() => None,
+        _ if part.is_out_of_order => Some(FaultClass::Broken),
+        _ if !part.is_bad() => None,
+        _ if part.is_intrusion => Some(FaultClass::Intrusion),
+        PartKind::LeakDetector => Some(FaultClass::Leak),
+        PartKind::Sensor if part.reading.is_none() => Some(FaultClass::Broken),
+        _ if part.health == Some(Health::Critical) => Some(FaultClass::Critical),
+        _ => Some(FaultClass::Warning),
+    }
+}
+
+fn fault(part: &Part) -> Option<Fault> {
+    let class = class_of(part)?;
     let message = match (part.message.as_str(), class) {
         ("", FaultClass::Intrusion) => "it is or was open".to_owned(),
         ("", FaultClass::Broken) if part.kind == PartKind::Sensor => "it has no reading".to_owned(),
         ("", _) if !part.works() => format!("its state is {}", part.state),
+        ("", FaultClass::Broken) => "it does not tell whether it is dry".to_owned(),
         (message, _) => message.to_owned(),
     };
-    Fault { class, part: format!("{} {}", part.kind.name(), part.name), path: part.path.clone(), message }
+    Some(Fault { class, part: part.label(), path: part.path.clone(), message })
 }
 
 #[cfg(test)]
@@ -146,7 +179,18 @@ mod tests {
             (
                 whole(),
                 vec![(Sensor, "/C/own/t", json!({ "Status": { "Health": "Critical" } }))],
+                vec!["critical system 1", "broken sensor t"],
+            ),
+            (
+                vec![],
+                vec![(Sensor, "/C/own/t", json!({ "Status": { "Health": "Critical" } }))],
                 vec!["broken sensor t"],
+            ),
+            (vec![], vec![(LeakDetector, "/C/own/l", status("OK", "Disabled"))], vec!["broken leak_detector l"]),
+            (
+                vec![],
+                vec![(Chassis, "/C/gpu", json!({ "Status": { "Health": "OK", "HealthRollup": "Critical" } }))],
+                vec!["critical chassis gpu"],
             ),
             (
                 whole(),

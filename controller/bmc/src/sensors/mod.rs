@@ -1,17 +1,21 @@
 //! Hardware health, as a BMC judges it. Nothing here changes a BMC, and no reading is compared with a threshold.
 //!
 //! ```text
-//! part     a resource's status and reading. Pure
-//! faults   from all parts to what is wrong. Pure
-//! reader   requests, within limits
-//! walk     which resources a quick and a full pass read
-//! log      the event logs
+//! part       a resource's status and reading. Pure
+//! faults     from all parts to what is wrong. Pure
+//! part_list  the parts of a pass, each once. Pure
+//! reading    what a pass has read, and which faults that ends. Pure
+//! reader     requests, within limits
+//! walk       which resources a quick and a full pass read
+//! log        the event logs
 //! ```
 
 mod faults;
 mod log;
 mod part;
+mod part_list;
 mod reader;
+mod reading;
 mod walk;
 
 use async_trait::async_trait;
@@ -21,7 +25,7 @@ pub use self::{
     log::{Log, LogEntry},
     part::{Health, Part, PartKind},
     reader::Pace,
-    walk::{Layout, Reading},
+    reading::{Layout, Reading},
 };
 use crate::{Access, BmcError, Redfish};
 

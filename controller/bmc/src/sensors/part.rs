@@ -17,6 +17,35 @@ const READINGS: [(&str, &str); 6] = [
     ("CurrentReading", ""),
 ];
 
+/// The state of an empty place.
+pub(super) const ABSENT: &str = "Absent";
+/// In these states, a good health says nothing of a part.
+const UNTESTED: [&str; 4] = [ABSENT, "Disabled", "Starting", "UnavailableOffline"];
+
+/// A flag of a GPU or of its memory that the health of that resource does not show.
+struct GpuProperty {
+    kind: PartKind,
+    pointer: &'static str,
+    bad_value: bool,
+    bad_health: Health,
+    message: &'static str,
+}
+
+const ECC_MODE: GpuProperty = GpuProperty {
+    kind: PartKind::EccMode,
+    pointer: "/MemorySummary/ECCModeEnabled",
+    bad_value: false,
+    bad_health: Health::Warning,
+    message: "ECC is off",
+};
+const ROW_REMAPPING: GpuProperty = GpuProperty {
+    kind: PartKind::RowRemapping,
+    pointer: "/Oem/Nvidia/RowRemappingFailed",
+    bad_value: true,
+    bad_health: Health::Critical,
+    message: "a bad row of memory could not be replaced",
+};
+
 /// A BMC's verdict.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 #[non_exhaustive]
@@ -70,6 +99,14 @@ pub enum PartKind {
     Processor,
     /// An entry in the BMC's list of active faults.
     Event,
+    /// A network adapter, which can be a DPU.
+    NetworkAdapter,
+    /// One controller of a storage.
+    StorageController,
+    /// Whether a GPU corrects errors of its memory. A tenant can turn that off, which outlasts a restart.
+    EccMode,
+    /// A GPU's replacement of bad rows of its memory.
+    RowRemapping,
 }
 
 impl PartKind {
@@ -87,6 +124,10 @@ impl PartKind {
             Self::Memory => "memory",
             Self::Processor => "processor",
             Self::Event => "event",
+            Self::NetworkAdapter => "network_adapter",
+            Self::StorageController => "storage_controller",
+            Self::EccMode => "ecc_mode",
+            Self::RowRemapping => "row_remapping",
         }
     }
 }
@@ -115,6 +156,14 @@ pub struct Part {
     pub(super) is_intrusion: bool,
     /// It sums the health of all other parts up.
     pub(super) is_whole: bool,
+    /// Its health is that of something in it, and worse than its own.
+    pub(super) is_rollup: bool,
+    /// It is a leak detector that says nothing of leaks.
+    pub(super) is_out_of_order: bool,
+    /// It is a drive whose failure is predicted, although it has no health, model or capacity.
+    pub(super) may_be_empty_bay: bool,
+    /// The BMC lists it under these paths too.
+    pub(super) other_paths: Vec<String>,
 }
 
 /// A BMC's text as one short line.
@@ -143,24 +192,86 @@ impl Part {
             message: messages.take(1).collect(),
             is_intrusion: false,
             is_whole: kind == PartKind::System,
+            is_rollup: false,
+            is_out_of_order: false,
+            may_be_empty_bay: false,
+            other_paths: Vec::new(),
             path,
         };
         part.refine(body);
         part
     }
 
-    /// Takes in what its kind says outside `Status`.
+    /// Returns the ECC mode of a GPU or the row remapping of its memory, if the resource shows one. Each is a part of its
+    /// own, so that its fault does not end when only the property goes missing.
+    pub(super) fn gpu_property(&self, body: &Value) -> Option<Self> {
+        let property = match self.kind {
+            PartKind::Processor if body["ProcessorType"] == "GPU" && self.works() => ECC_MODE,
+            PartKind::Memory if !self.is_absent() => ROW_REMAPPING,
+            _ => return None,
+        };
+        let is_bad = body.pointer(property.pointer)?.as_bool()? == property.bad_value;
+        Some(Self {
+            kind: property.kind,
+            path: format!("{}#{}", self.path, property.pointer),
+            health: Some(if is_bad { property.bad_health } else { Health::Ok }),
+            message: if is_bad { property.message.to_owned() } else { String::new() },
+            ..self.clone()
+        })
+    }
+
+    fn take_rollup(&mut self, body: &Value) {
+        let rollup = Health::of(&body["Status"]["HealthRollup"]);
+        self.is_rollup = rollup > self.health;
+        self.health = self.health.max(rollup);
+    }
+
+    fn refine_detector(&mut self, body: &Value) {
+        let detected = &body["DetectorState"];
+        if detected == ABSENT {
+            ABSENT.clone_into(&mut self.state);
+        }
+        let is_called_bad = self.is_bad();
+        let verdict = match Health::of(detected) {
+            _ if !self.works() => None,
+            // A dry detector whose own health is bad cannot be believed.
+            Some(Health::Ok) if is_called_bad => None,
+            None if detected.is_null() && is_called_bad => self.health,
+            verdict => verdict,
+        };
+        self.is_out_of_order = verdict.is_none();
+        self.health = verdict.or(self.health);
+    }
+
+    fn refine_drive(&mut self, body: &Value) {
+        match body["FailurePredicted"].as_bool() {
+            Some(true) => {
+                let has_capacity = body["CapacityBytes"].as_u64().is_some_and(|bytes| bytes > 0);
+                let has_model = !line(&body["Model"], MAX_NAME_LENGTH).is_empty();
+                self.may_be_empty_bay = self.health.is_none() && !has_capacity && !has_model;
+                self.health = Some(Health::Critical);
+                "its failure is predicted".clone_into(&mut self.message);
+            }
+            // This is all that a GB200 says of a drive's health.
+            Some(false) if self.state == "Enabled" => self.health = self.health.or(Some(Health::Ok)),
+            _ => {}
+        }
+    }
+
+    /// Takes in what its kind says outside `Status.Health`.
     fn refine(&mut self, body: &Value) {
         match self.kind {
-            PartKind::System => self.health = self.health.max(Health::of(&body["Status"]["HealthRollup"])),
+            PartKind::System | PartKind::Storage | PartKind::StorageController | PartKind::NetworkAdapter => {
+                self.take_rollup(body);
+            }
             PartKind::Chassis => {
+                self.take_rollup(body);
                 let sensor = body["PhysicalSecurity"]["IntrusionSensor"].as_str();
-                self.is_intrusion = matches!(sensor, Some("HardwareIntrusion" | "TamperingDetected"));
+                self.is_intrusion =
+                    !self.is_rollup && matches!(sensor, Some("HardwareIntrusion" | "TamperingDetected"));
             }
-            PartKind::LeakDetector if self.works() => self.health = Health::of(&body["DetectorState"]),
-            PartKind::Drive if body["FailurePredicted"] == true => {
-                (self.health, self.message) = (Some(Health::Critical), "its failure is predicted".to_owned());
-            }
+            PartKind::LeakDetector => self.refine_detector(body),
+            PartKind::Drive => self.refine_drive(body),
             PartKind::Event => {
                 let id = line(&body["MessageId"], MAX_NAME_LENGTH);
                 (self.health, self.message) =
@@ -183,7 +294,22 @@ impl Part {
     /// Whether its place is empty.
     #[must_use]
     pub fn is_absent(&self) -> bool {
-        self.state == "Absent"
+        self.state == ABSENT
+    }
+
+    pub(super) fn is_bad(&self) -> bool {
+        self.health > Some(Health::Ok)
+    }
+
+    /// Whether the BMC has a verdict on it that can end a fault.
+    pub(super) fn is_judged(&self) -> bool {
+        self.health.is_some() && !UNTESTED.contains(&self.state.as_str())
+    }
+
+    /// Returns its kind and name as rules see them, such as `drive Disk.Bay.0`.
+    #[must_use]
+    pub fn label(&self) -> String {
+        format!("{} {}", self.kind.name(), self.name)
     }
 
     /// Whether it is a sensor of this name. `Thermal` and `Power` spell the names of `Sensors` in other ways.

@@ -45,11 +45,24 @@ pub(super) struct Reader<'a> {
     /// The query that makes a collection contain its members, while that works.
     pub(super) expand: Option<&'static str>,
     pub(super) unread: Vec<String>,
+    /// So many resources could not be read, of which `unread` names only some.
+    pub(super) failures: usize,
+    /// The BMC has linked to these resources, and then has not found them.
+    pub(super) dead_links: Vec<String>,
 }
 
 impl<'a> Reader<'a> {
     pub(super) fn new(call: &'a Call<'a>, pace: &'a Pace) -> Self {
-        Self { call, pace, deadline: types::steady_now() + pace.limit, requests: 0, expand: None, unread: Vec::new() }
+        Self {
+            call,
+            pace,
+            deadline: types::steady_now() + pace.limit,
+            requests: 0,
+            expand: None,
+            unread: Vec::new(),
+            failures: 0,
+            dead_links: Vec::new(),
+        }
     }
 
     /// Reads the service root, and learns from it whether collections can be expanded.
@@ -77,7 +90,8 @@ impl<'a> Reader<'a> {
         }
     }
 
-    fn note_unread(&mut self, why: String) {
+    pub(super) fn note_unread(&mut self, why: String) {
+        self.failures += 1;
         if self.unread.len() < MAX_UNREAD && !self.unread.contains(&why) {
             self.unread.push(why);
         }
@@ -114,7 +128,7 @@ impl<'a> Reader<'a> {
     pub(super) async fn get(&mut self, path: &str) -> Result<Value, BmcError> {
         match self.request(path).await? {
             Ok(body) => return Ok(body),
-            Err(BmcError::Refused { status: 404, .. }) => {}
+            Err(BmcError::Refused { status: 404, .. }) => self.dead_links.push(path.to_owned()),
             Err(error) => self.note_unread(error.to_string()),
         }
         Ok(Value::Null)

@@ -1,12 +1,12 @@
 //! Which resources a quick and a full pass read.
 
-use std::collections::HashSet;
-
 use serde_json::Value;
 
 use super::{
     part::{Part, PartKind},
+    part_list::PartList,
     reader::{Pace, Reader},
+    reading::{Layout, Reading},
 };
 use crate::{
     BmcError,
@@ -17,62 +17,34 @@ use crate::{
 /// Logs that list only what is wrong now: an iDRAC's, and an XCC's.
 const ACTIVE_FAULTS: [&str; 2] = ["FaultList", "ActiveLog"];
 
-/// Where a BMC has what a quick pass reads.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Layout {
-    systems: String,
-    chassis: String,
-    leak_detectors: Vec<String>,
-    expand: Option<&'static str>,
-}
-
-/// What one pass has read.
-#[derive(Debug, Clone, Default, PartialEq)]
-#[non_exhaustive]
-pub struct Reading {
-    /// Each once.
-    pub parts: Vec<Part>,
-    /// Why some resources could not be read. If there are any, a part that is not listed may still be there.
-    pub unread: Vec<String>,
-    /// A system is not on, so its BMC may call parts absent, or not list them.
-    pub is_off: bool,
-    /// For the next quick pass; `None` if that has to find it out again.
-    pub layout: Option<Layout>,
-}
-
 struct Walk<'a> {
     reader: Reader<'a>,
     layout: Layout,
     systems: Vec<(String, Value)>,
     chassis: Vec<(String, Value)>,
-    parts: Vec<Part>,
-    /// The serial numbers of the drives among them.
-    drives: HashSet<String>,
+    parts: PartList,
 }
 
 pub(super) async fn quick(call: &Call<'_>, layout: Option<Layout>, pace: &Pace) -> Result<Reading, BmcError> {
-    Ok(Walk::begin(Reader::new(call, pace), layout).await?.end())
+    let mut walk = Walk::begin(Reader::new(call, pace), layout).await?;
+    let outcome = walk.quick().await;
+    walk.end(outcome)
 }
 
 pub(super) async fn full(call: &Call<'_>, pace: &Pace) -> Result<Reading, BmcError> {
     let mut walk = Walk::begin(Reader::new(call, pace), None).await?;
-    for (_, system) in walk.systems.clone() {
-        walk.system(&system).await?;
-    }
-    for (_, chassis) in walk.chassis.clone() {
-        walk.chassis(&chassis).await?;
-    }
-    let managers = walk.reader.members(&call.service("Managers").await?).await?;
-    for (_, owner) in walk.systems.clone().iter().chain(&managers) {
-        walk.active_faults(owner).await?;
-    }
-    Ok(walk.end())
+    let outcome = walk.full(call).await;
+    walk.end(outcome)
+}
+
+/// Returns the parts in a list that a resource has within itself.
+fn listed_in(path: &str, body: &Value, list: &str, kind: PartKind) -> Vec<Part> {
+    let members = body[list].as_array().into_iter().flatten().enumerate();
+    members.map(|(at, member)| Part::of(kind, format!("{path}#/{list}/{at}"), member)).collect()
 }
 
 impl<'a> Walk<'a> {
-    /// Reads all that a quick pass does.
     async fn begin(mut reader: Reader<'a>, known: Option<Layout>) -> Result<Self, BmcError> {
-        let is_known = known.is_some();
         let layout = match known {
             Some(layout) => layout,
             None => {
@@ -87,102 +59,187 @@ impl<'a> Walk<'a> {
             }
         };
         reader.expand = layout.expand;
-        let (systems, chassis) = (reader.members(&layout.systems).await?, reader.members(&layout.chassis).await?);
-        let mut walk = Self { reader, layout, systems, chassis, parts: Vec::new(), drives: HashSet::new() };
-        if !is_known {
-            walk.find_leak_detectors().await?;
-        }
-        walk.add(PartKind::System, walk.systems.clone());
-        walk.add(PartKind::Chassis, walk.chassis.clone());
-        walk.mark_systems_own_chassis();
-        for collection in walk.layout.leak_detectors.clone() {
-            let detectors = walk.reader.members(&collection).await?;
-            walk.add(PartKind::LeakDetector, detectors);
-        }
-        Ok(walk)
+        Ok(Self { reader, layout, systems: Vec::new(), chassis: Vec::new(), parts: PartList::default() })
     }
 
-    async fn find_leak_detectors(&mut self) -> Result<(), BmcError> {
-        for (_, chassis) in &self.chassis {
-            let (_, thermal) = self.reader.follow(&chassis["ThermalSubsystem"]).await?;
-            let (_, detection) = self.reader.follow(&thermal["LeakDetection"]).await?;
-            let links = [&detection["LeakDetectors"], &chassis["LeakDetectors"]];
-            self.layout.leak_detectors.extend(links.into_iter().find_map(|link| self.reader.path_of(link)));
+    /// Leak detectors come first, so that a slow or failing BMC has shown them before the pass is cut off.
+    async fn quick(&mut self) -> Result<(), BmcError> {
+        for collection in self.layout.leak_detectors.clone() {
+            self.read_detectors(&collection).await?;
+        }
+        if self.layout.is_searched && self.reader.failures == 0 {
+            self.read_systems().await?;
+            self.read_chassis().await?;
+        } else {
+            self.read_chassis_and_search().await?;
+            self.read_systems().await?;
+        }
+        self.mark_systems_own_chassis();
+        self.parts.all.sort_by_key(|part| part.kind);
+        Ok(())
+    }
+
+    async fn full(&mut self, call: &Call<'_>) -> Result<(), BmcError> {
+        self.quick().await?;
+        for (_, system) in self.systems.clone() {
+            self.parts_of_system(&system).await?;
+        }
+        for (_, chassis) in self.chassis.clone() {
+            self.parts_of_chassis(&chassis).await?;
+        }
+        if self.parts.may_have_empty_bay() {
+            self.find_empty_bays().await?;
+        }
+        let managers = self.reader.members(&call.service("Managers").await?).await?;
+        for (_, owner) in self.systems.clone().iter().chain(&managers) {
+            self.active_faults(owner).await?;
         }
         Ok(())
+    }
+
+    async fn read_systems(&mut self) -> Result<(), BmcError> {
+        self.systems = self.reader.members(&self.layout.systems).await?;
+        self.parts.add(PartKind::System, &self.systems);
+        Ok(())
+    }
+
+    async fn read_chassis(&mut self) -> Result<(), BmcError> {
+        self.chassis = self.reader.members(&self.layout.chassis).await?;
+        self.parts.add(PartKind::Chassis, &self.chassis);
+        Ok(())
+    }
+
+    async fn read_detectors(&mut self, collection: &str) -> Result<(), BmcError> {
+        let dead_before = self.reader.dead_links.len();
+        let detectors = self.reader.members(collection).await?;
+        self.parts.add(PartKind::LeakDetector, &detectors);
+        self.require_links_after(dead_before);
+        Ok(())
+    }
+
+    /// Counts all but the first dead links as unread. On the way to a leak detector, none is harmless.
+    fn require_links_after(&mut self, dead_before: usize) {
+        for path in self.reader.dead_links.split_off(dead_before) {
+            self.reader.note_unread(format!("the BMC does not find {path}"));
+        }
+    }
+
+    /// Reads the chassis, and those of their leak detectors that are new. Only a complete search forgets a collection.
+    async fn read_chassis_and_search(&mut self) -> Result<(), BmcError> {
+        self.layout.is_searched = false;
+        let failures_before = self.reader.failures;
+        self.read_chassis().await?;
+        let mut found = Vec::new();
+        for (_, chassis) in self.chassis.clone() {
+            let Some(collection) = self.detectors_of(&chassis).await? else { continue };
+            if !self.layout.leak_detectors.contains(&collection) {
+                self.layout.leak_detectors.push(collection.clone());
+                self.read_detectors(&collection).await?;
+            }
+            found.push(collection);
+        }
+        if self.reader.failures == failures_before {
+            self.layout.leak_detectors.retain(|collection| found.contains(collection));
+            self.layout.is_searched = true;
+        }
+        Ok(())
+    }
+
+    /// Returns the path of a chassis's collection of leak detectors.
+    async fn detectors_of(&mut self, chassis: &Value) -> Result<Option<String>, BmcError> {
+        let (_, thermal) = self.reader.follow(&chassis["ThermalSubsystem"]).await?;
+        let dead_before = self.reader.dead_links.len();
+        let (_, detection) = self.reader.follow(&thermal["LeakDetection"]).await?;
+        let links = [&detection["LeakDetectors"], &chassis["LeakDetectors"]];
+        let collection = links.into_iter().find_map(|link| self.reader.path_of(link));
+        if collection.is_none() {
+            self.require_links_after(dead_before);
+        }
+        Ok(collection)
     }
 
     /// The first chassis that the first system names is as good as that system.
     fn mark_systems_own_chassis(&mut self) {
         let named = self.systems.first().and_then(|(_, system)| self.reader.path_of(&system["Links"]["Chassis"][0]));
         let is_only = self.chassis.len() == 1;
-        for part in self.parts.iter_mut().filter(|part| part.kind == PartKind::Chassis) {
+        for part in self.parts.all.iter_mut().filter(|part| part.kind == PartKind::Chassis) {
             part.is_whole = is_only || named.as_ref() == Some(&part.path);
-        }
-    }
-
-    fn add(&mut self, kind: PartKind, resources: Vec<(String, Value)>) {
-        for (path, body) in resources {
-            // Most BMCs list a drive with its storage and with its chassis, some under two paths.
-            let serial = body["SerialNumber"]
-                .as_str()
-                .map(str::trim)
-                .filter(|serial| kind == PartKind::Drive && serial.len() > 4);
-            let is_new = serial.is_none_or(|serial| self.drives.insert(serial.to_owned()));
-            if is_new && self.parts.iter().all(|known| known.path != path) {
-                self.parts.push(Part::of(kind, path, &body));
-            }
         }
     }
 
     async fn add_linked(&mut self, kind: PartKind, property: &Value) -> Result<(), BmcError> {
         let resources = self.reader.linked(property).await?;
-        self.add(kind, resources);
+        self.parts.add(kind, &resources);
         Ok(())
     }
 
-    async fn system(&mut self, system: &Value) -> Result<(), BmcError> {
+    async fn linked_parts(&mut self, kind: PartKind, property: &Value) -> Result<Vec<Part>, BmcError> {
+        let resources = self.reader.linked(property).await?;
+        Ok(resources.into_iter().map(|(path, body)| Part::of(kind, path, &body)).collect())
+    }
+
+    async fn parts_of_system(&mut self, system: &Value) -> Result<(), BmcError> {
         self.add_linked(PartKind::Processor, &system["Processors"]).await?;
         self.add_linked(PartKind::Memory, &system["Memory"]).await?;
         for (path, storage) in self.reader.linked(&system["Storage"]).await? {
             self.add_linked(PartKind::Drive, &storage["Drives"]).await?;
-            self.add(PartKind::Storage, vec![(path, storage)]);
+            self.controllers_of(&path, &storage).await?;
+            self.parts.add(PartKind::Storage, &[(path, storage)]);
         }
         Ok(())
     }
 
-    async fn chassis(&mut self, chassis: &Value) -> Result<(), BmcError> {
-        let first = self.parts.len();
+    async fn controllers_of(&mut self, path: &str, storage: &Value) -> Result<(), BmcError> {
+        let mut newer = self.linked_parts(PartKind::StorageController, &storage["Controllers"]).await?;
+        let mut older = listed_in(path, storage, "StorageControllers", PartKind::StorageController);
+        // Most controllers have the id 0, so their storage tells them apart.
+        let storage_name = Part::of(PartKind::Storage, path.to_owned(), storage).name;
+        for controller in newer.iter_mut().chain(&mut older).filter(|controller| controller.name != storage_name) {
+            controller.name = format!("{storage_name}/{}", controller.name);
+        }
+        self.parts.add_both_forms(newer, older);
+        Ok(())
+    }
+
+    async fn parts_of_chassis(&mut self, chassis: &Value) -> Result<(), BmcError> {
+        let first = self.parts.all.len();
         self.add_linked(PartKind::Sensor, &chassis["Sensors"]).await?;
-        let (_, thermal) = self.reader.follow(&chassis["ThermalSubsystem"]).await?;
-        for (path, fan) in self.reader.linked(&thermal["Fans"]).await? {
+        let (_, subsystem) = self.reader.follow(&chassis["ThermalSubsystem"]).await?;
+        for (path, fan) in self.reader.linked(&subsystem["Fans"]).await? {
             let mut part = Part::of(PartKind::Sensor, path, &fan);
             // A fan that stands still has no reading either.
-            (part.reading, part.unit) = (fan["SpeedPercent"]["Reading"].as_f64().or(Some(0.0)), "%".to_owned());
-            self.add_unless_listed(first, part);
+            part.reading = fan["SpeedPercent"]["Reading"].as_f64().or(Some(0.0));
+            "%".clone_into(&mut part.unit);
+            self.parts.add_to_chassis(first, part);
         }
-        let (_, power) = self.reader.follow(&chassis["PowerSubsystem"]).await?;
-        self.add_linked(PartKind::PowerSupply, &power["PowerSupplies"]).await?;
-        let has_supplies = self.parts[first..].iter().any(|part| part.kind == PartKind::PowerSupply);
-        let older = [("Thermal", ["Temperatures", "Fans"]), ("Power", ["Voltages", "PowerSupplies"])];
-        for (name, lists) in older {
-            let (path, body) = self.reader.follow(&chassis[name]).await?;
-            for list in lists.into_iter().filter(|list| *list != "PowerSupplies" || !has_supplies) {
-                let kind = if list == "PowerSupplies" { PartKind::PowerSupply } else { PartKind::Sensor };
-                for (at, member) in body[list].as_array().into_iter().flatten().enumerate() {
-                    self.add_unless_listed(first, Part::of(kind, format!("{path}#/{list}/{at}"), member));
-                }
-            }
+        let (thermal_path, thermal) = self.reader.follow(&chassis["Thermal"]).await?;
+        let (power_path, power) = self.reader.follow(&chassis["Power"]).await?;
+        let older_sensors = [
+            listed_in(&thermal_path, &thermal, "Temperatures", PartKind::Sensor),
+            listed_in(&thermal_path, &thermal, "Fans", PartKind::Sensor),
+            listed_in(&power_path, &power, "Voltages", PartKind::Sensor),
+        ];
+        for sensor in older_sensors.into_iter().flatten() {
+            self.parts.add_to_chassis(first, sensor);
         }
+        let (_, subsystem) = self.reader.follow(&chassis["PowerSubsystem"]).await?;
+        let mut supplies = self.linked_parts(PartKind::PowerSupply, &subsystem["PowerSupplies"]).await?;
+        // Several chassis can share their supplies.
+        supplies.retain(|supply| self.parts.all.iter().all(|known| known.path != supply.path));
+        self.parts.add_both_forms(supplies, listed_in(&power_path, &power, "PowerSupplies", PartKind::PowerSupply));
+        self.add_linked(PartKind::NetworkAdapter, &chassis["NetworkAdapters"]).await?;
         self.add_linked(PartKind::Drive, &chassis["Drives"]).await
     }
 
-    /// Adds a part unless the chassis, whose parts begin at `first`, has it as a resource of its own.
-    fn add_unless_listed(&mut self, first: usize, part: Part) {
-        let is_it = |known: &Part| known.kind == part.kind && !known.path.contains('#') && known.is_named_like(&part);
-        if !self.parts[first..].iter().any(is_it) {
-            self.parts.push(part);
+    async fn find_empty_bays(&mut self) -> Result<(), BmcError> {
+        let mut devices = Vec::new();
+        for (_, system) in &self.systems {
+            for (_, storage) in self.reader.linked(&system["SimpleStorage"]).await? {
+                devices.extend(storage["Devices"].as_array().into_iter().flatten().cloned());
+            }
         }
+        self.parts.mark_empty_bays(&devices);
+        Ok(())
     }
 
     async fn active_faults(&mut self, owner: &Value) -> Result<(), BmcError> {
@@ -195,12 +252,22 @@ impl<'a> Walk<'a> {
         Ok(())
     }
 
-    fn end(mut self) -> Reading {
+    /// Keeps what was read before a BMC has fallen silent, because that can be a leak.
+    fn end(mut self, outcome: Result<(), BmcError>) -> Result<Reading, BmcError> {
+        match outcome {
+            Err(error) if self.parts.all.is_empty() => return Err(error),
+            Err(error) => self.reader.note_unread(error.to_string()),
+            Ok(()) => {}
+        }
         if self.systems.is_empty() && self.reader.unread.is_empty() {
-            self.reader.unread.push("the BMC lists no system".to_owned());
+            self.reader.note_unread("the BMC lists no system".to_owned());
         }
         let is_off = self.systems.iter().any(|(_, system)| system["PowerState"].as_str().is_some_and(|it| it != "On"));
-        let layout = self.reader.unread.is_empty().then_some(Layout { expand: self.reader.expand, ..self.layout });
-        Reading { parts: self.parts, unread: self.reader.unread, is_off, layout }
+        let mut layout = None;
+        if !self.parts.all.is_empty() || self.layout.has_leak_detectors() {
+            layout = Some(Layout { expand: self.reader.expand, ..self.layout });
+        }
+        let Reader { unread, dead_links, .. } = self.reader;
+        Ok(Reading { parts: self.parts.all, unread, dead_links, is_off, layout })
     }
 }

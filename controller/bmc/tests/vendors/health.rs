@@ -140,3 +140,95 @@ async fn a_pass_only_reads_and_waits_for_other_work() {
     assert!(bmc.requests() - before <= 8, "{}", bmc.requests() - before);
     assert_eq!(bmc.changes(), [""; 0]);
 }
+
+/// Returns a machine that is well, with parts that its BMC shows in several places.
+fn machine_with_parts() -> Resources {
+    let well = json!({ "Health": "OK", "State": "Enabled" });
+    let list = |path: &str| json!([link(path)]);
+    let system = json!({ "Storage": list("/S"), "Processors": list("/GPU0"), "Memory": list("/DRAM0") });
+    let chassis = json!({
+        "NetworkAdapters": list("/NIC1"), "Sensors": list("/Fan1"), "Thermal": link("/Thermal"), "Drives": list("/C/Bay1"),
+    });
+    let storage = json!({
+        "Controllers": list("/S/Controllers/0"), "StorageControllers": [{ "Status": well }], "Drives": list("/S/Bay1"),
+    });
+    let mut resources = machine(&[]);
+    for (path, mut body) in [
+        ("/Systems/1", system),
+        ("/Chassis/1", chassis),
+        ("/S", storage),
+        ("/S/Controllers/0", json!({})),
+        ("/NIC1", json!({})),
+        ("/GPU0", json!({ "ProcessorType": "GPU", "MemorySummary": { "ECCModeEnabled": true } })),
+        ("/DRAM0", json!({ "Oem": { "Nvidia": { "RowRemappingFailed": false } } })),
+        ("/Fan1", json!({ "Reading": 1 })),
+        ("/Thermal", json!({ "Fans": [{ "Name": "Fan 1", "Reading": 1, "Status": well }] })),
+    ] {
+        body["Status"] = well.clone();
+        resources.insert(format!("/redfish/v1{path}"), body);
+    }
+    resources.insert("/redfish/v1/S/Bay1".into(), json!({ "Status": { "State": "Absent" } }));
+    resources.insert("/redfish/v1/C/Bay1".into(), json!({ "FailurePredicted": true, "CapacityBytes": 0 }));
+    resources
+}
+
+async fn read_with(mut resources: Resources, path: &str, pointer: &str, value: Value) -> Reading {
+    *resources.get_mut(&format!("/redfish/v1{path}")).unwrap().pointer_mut(pointer).unwrap() = value;
+    client().full(&serve(resources).await, &pace()).await.unwrap()
+}
+
+#[tokio::test]
+async fn each_listing_of_a_part_can_begin_its_fault_and_a_good_reading_ends_it() {
+    let well = client().full(&serve(machine_with_parts()).await, &pace()).await.unwrap();
+    assert_eq!(found(&well), [""; 0]);
+    for (path, pointer, value, expected) in [
+        ("/NIC1", "/Status/Health", json!("Critical"), "critical network_adapter NIC1"),
+        ("/NIC1", "/Status", json!({ "HealthRollup": "Critical" }), "critical network_adapter NIC1"),
+        ("/S/Controllers/0", "/Status/Health", json!("Critical"), "critical storage_controller S/0"),
+        ("/S", "/StorageControllers/0/Status/Health", json!("Critical"), "critical storage_controller S/0"),
+        ("/Thermal", "/Fans/0/Status/Health", json!("Critical"), "critical sensor Fan1"),
+        ("/GPU0", "/MemorySummary/ECCModeEnabled", json!(false), "warning ecc_mode GPU0"),
+        ("/DRAM0", "/Oem/Nvidia/RowRemappingFailed", json!(true), "critical row_remapping DRAM0"),
+    ] {
+        let reading = read_with(machine_with_parts(), path, pointer, value).await;
+        assert_eq!(found(&reading), [expected]);
+        assert!(well.shows_end_of(&faults(&reading.parts)[0]), "{expected}");
+    }
+}
+
+#[tokio::test]
+async fn a_bay_is_empty_only_if_it_is_blank_and_called_absent() {
+    for (path, pointer, value) in
+        [("/S/Bay1", "/Status/State", json!("Enabled")), ("/C/Bay1", "/CapacityBytes", json!(1))]
+    {
+        assert_eq!(found(&read_with(machine_with_parts(), path, pointer, value).await), ["critical drive Bay1"]);
+    }
+}
+
+#[tokio::test]
+async fn a_part_without_a_verdict_ends_no_fault() {
+    let failed = read_with(machine_with_parts(), "/NIC1", "/Status/Health", json!("Critical")).await;
+    for (path, pointer, value) in [
+        ("/NIC1", "/Status/Health", Value::Null),
+        ("/NIC1", "/Status/State", json!("Absent")),
+        ("/NIC1", "/Status/State", json!("Starting")),
+        ("/NIC1", "", json!(500)),
+        ("/Chassis/1", "/NetworkAdapters", json!([])),
+    ] {
+        let reading = read_with(machine_with_parts(), path, pointer, value).await;
+        assert!(!reading.shows_end_of(&faults(&failed.parts)[0]), "{path} {pointer}");
+    }
+}
+
+#[tokio::test]
+#[ignore = "needs the reference fixtures"]
+async fn needs_fixtures_a_recorded_gpu_shows_its_ecc_mode_and_row_remapping() {
+    let file = testbed::reference_fixtures().join("redfish_health/nvidia_gh200.json.gz");
+    let json = Command::new("gzip").arg("-dc").arg(file).output().unwrap().stdout;
+    let mut resources: Resources = serde_json::from_slice(&json).unwrap();
+    let gpu = resources.get_mut("/redfish/v1/Systems/HGX_Baseboard_0/Processors/GPU_0").unwrap();
+    gpu["MemorySummary"]["ECCModeEnabled"] = false.into();
+    let memory = "/Systems/HGX_Baseboard_0/Memory/GPU_1_DRAM_0";
+    let reading = read_with(resources, memory, "/Oem/Nvidia/RowRemappingFailed", json!(true)).await;
+    assert_eq!(found(&reading), ["critical row_remapping GPU_1_DRAM_0", "warning ecc_mode GPU_0"]);
+}

@@ -4,6 +4,7 @@
 
 mod disks;
 mod firmware;
+mod leak_detectors;
 mod overview;
 mod sensors;
 mod stored;
@@ -13,6 +14,7 @@ mod wipe;
 
 pub use disks::{DiskStatus, KnownDisk, KnownDisks, disk_name};
 pub use firmware::{Installed, Standing};
+pub use leak_detectors::KnownDetectors;
 pub use overview::{disk_overview, disk_size, overview};
 pub use sensors::{KnownFault, KnownFaults, Pass};
 pub use stored::{StoredHardware, bill_of_materials};

@@ -1,10 +1,39 @@
-//! Formats `sitectl host sensors` and `sitectl host log`.
+//! `sitectl host sensors`, `sitectl host waive-fault` and `sitectl host log`.
 
 use std::time::SystemTime;
 
-use proto::site::{BmcLog, BmcLogEntry, HardwareFault, HardwarePart, HostSensors};
+use proto::site::{BmcLog, BmcLogEntry, HardwareFault, HardwarePart, HostSensors, WaiveFaultRequest};
 
-use crate::output::{ago, table};
+use crate::{
+    connect::Controller,
+    failure::Failure,
+    output::{Format, ago, table},
+};
+
+#[derive(clap::Args)]
+pub(crate) struct WaiveFaultArgs {
+    /// Machine id or name
+    host: String,
+    /// Kind and name of the part, as in its alert, e.g. "drive Bay1"
+    part: String,
+    /// Makes the fault count again
+    #[arg(long)]
+    withdraw: bool,
+}
+
+impl WaiveFaultArgs {
+    pub(super) async fn run(self, mut controller: Controller, format: Format) -> Result<String, Failure> {
+        let Self { host, part, withdraw } = self;
+        let text = if withdraw {
+            format!("{host}: the fault of {part} counts again")
+        } else {
+            format!("{host}: the fault of {part} no longer counts; a new one will")
+        };
+        let failure = controller.failure();
+        controller.site.waive_fault(WaiveFaultRequest { host, part, withdraw }).await.map_err(failure)?;
+        format.answer(&serde_json::json!({}), |_| text)
+    }
+}
 
 /// The faults come last, where a long list leaves them in sight.
 pub(super) fn text(sensors: &HostSensors) -> String {

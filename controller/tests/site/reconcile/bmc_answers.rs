@@ -149,3 +149,18 @@ async fn a_setup_that_is_refused_or_changes_nothing_is_known_as_such() {
     assert!(!told.fault.contains(REFUSAL), "{}", told.fault);
     running.stop().await;
 }
+
+#[tokio::test]
+async fn a_host_that_does_not_boot_with_secure_boot_on_says_so() {
+    let site = ManagedSite::of_vendor("hpe", false, "HostInit/WaitingForPlatformConfiguration").await;
+    let on = json!({ "SecureBootEnable": true, "SecureBootCurrentBoot": "Enabled" });
+    site.vendor().add("/redfish/v1/Systems/1/SecureBoot", &on);
+    let mut settings = settings();
+    settings.site.boot_service = true;
+    let running = site.reconcile(settings);
+    eventually("its reason to name Secure Boot", async || {
+        site.record(1).await.life.outcome.reason.contains("Secure Boot on")
+    })
+    .await;
+    running.stop().await;
+}

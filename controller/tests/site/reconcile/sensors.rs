@@ -1,13 +1,27 @@
 //! Faults of hosts' parts: from a BMC to the alert, and to who gets the host.
 
-use std::{sync::Arc, time::Duration};
+use std::{fs, sync::Arc, time::Duration};
 
-use app::{drivers::Driver as _, sensors::SensorWatch};
+use app::{
+    drivers::Driver as _,
+    ops::{Caller, OpError, Role},
+    sensors::SensorWatch,
+};
 use controller::{Redfish, RedfishSettings};
-use fleet::{Config, FindingId, hardware::KnownFaults};
+use fleet::{
+    Config, FindingId,
+    hardware::{KnownDetectors, KnownFaults},
+};
+use proto::site::WaiveFaultRequest;
+use serde_json::json;
 use testbed::VendorBmc;
 
-use crate::support::{DAMAGED, ManagedSite, bare_site, eventually, host, new_hosts, repair_finding, vendor_at};
+use crate::support::{
+    DAMAGED, ManagedSite, bare_site, copy_pack, eventually, host, new_hosts, repair_finding, vendor_at,
+};
+
+const DETECTORS: &str = "/redfish/v1/Chassis/Tray/ThermalSubsystem/LeakDetection/LeakDetectors";
+const DETECTOR: &str = "leak_detector ColdPlate";
 
 struct Watched {
     site: ManagedSite,
@@ -15,8 +29,24 @@ struct Watched {
 }
 
 impl Watched {
-    /// Three free hosts in one rack.
+    /// Three free hosts in one rack, whose faults end without a quiet time.
     async fn start() -> Self {
+        Self::with_rules("seconds(0)", "false").await
+    }
+
+    /// The same with this quiet time, and this body of `is_false_alarm`. Each host has been read once.
+    async fn with_rules(quiet_time: &str, false_alarm: &str) -> Self {
+        let directory = testbed::test_dir();
+        let pack = directory.path().join("rules");
+        copy_pack(&pack);
+        let edit = |file: &str, before: &str, old: &str, new: &str| {
+            let path = pack.join(file);
+            let text = fs::read_to_string(&path).unwrap();
+            assert!(text.contains(&format!("{before}{old}")));
+            fs::write(path, text.replace(&format!("{before}{old}"), &format!("{before}{new}"))).unwrap();
+        };
+        edit("site.rhai", "\"fault_quiet_time\", ", "minutes(3)", quiet_time);
+        edit("health.rhai", "fn is_false_alarm(h, part) {\n    ", "false", false_alarm);
         let (mut hosts, mut bmcs) = (new_hosts(3), Vec::new());
         for host in &mut hosts {
             let bmc = VendorBmc::start("hpe").await.unwrap();
@@ -24,12 +54,31 @@ impl Watched {
             (host.bmc, host.state, host.rack) = (vendor_at(bmc.url()), "Ready".into(), Some("r1".into()));
             bmcs.push(bmc);
         }
-        let site =
-            ManagedSite::of_hosts(&hosts, bmcs).await.with_boot_switches(rules::Site { sensors: true, ..bare_site() });
+        let site = ManagedSite::of_hosts_under(pack, &hosts, bmcs)
+            .await
+            .with_boot_switches(rules::Site { sensors: true, ..bare_site() });
         for n in 1..=3 {
             site.acknowledge_all(n).await;
         }
-        Self { watch: watch(&site), site }
+        let mut watched = Self { watch: watch(&site), site };
+        for n in 1..=3 {
+            watched.until_host(n, |record| KnownDetectors::FINDING.of(record).is_some()).await;
+        }
+        watched
+    }
+
+    async fn until_host(&mut self, n: usize, holds: impl Fn(&fleet::HostRecord) -> bool) {
+        eventually("the findings of a host", async || {
+            self.watch.pass().await.unwrap();
+            holds(&self.site.record(n).await)
+        })
+        .await;
+    }
+
+    async fn waive(&self, part: &str, reason: &str, withdraw: bool) -> Result<(), OpError> {
+        let author = store::Author { name: "ops".into(), reason: reason.into(), ..Default::default() };
+        let request = WaiveFaultRequest { host: "host-1".into(), part: part.into(), withdraw };
+        self.site.app.operations().waive_fault(&Caller::new(Role::Operator, Some(author)), &request).await
     }
 
     /// The alerts of hardware that each host has.
@@ -118,4 +167,59 @@ async fn unreadable_faults_are_not_replaced_until_they_are_repaired() {
     assert_eq!(watched.site.raw_finding(&host(1), name).await, DAMAGED);
     repair_finding(&watched.site.app, 1).await.unwrap();
     watched.until(["Leak", "", ""]).await;
+}
+
+fn why_unread(record: &fleet::HostRecord) -> &str {
+    record.finding(&record.host.id, FindingId::SENSORS_UNREAD).map_or("", |found| found.value.as_str().unwrap())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_leak_outlasts_its_detector_until_an_operator_waives_it() {
+    let mut watched = Watched::start().await;
+    let bmc = watched.site.vendor();
+    bmc.set_leak(true);
+    watched.until(["Leak", "", ""]).await;
+    let members = bmc.property(DETECTORS, "/Members").unwrap();
+    bmc.set_property(DETECTORS, "/Members", json!([]));
+    watched.watch = watch(&watched.site);
+    watched.until_host(1, |record| why_unread(record).contains(DETECTOR)).await;
+    assert_eq!(watched.alerts().await, ["Leak", "", ""]);
+
+    assert!(watched.waive(DETECTOR, "", false).await.unwrap_err().to_string().contains("needs a reason"));
+    assert!(watched.waive("ColdPlate", "dry", false).await.unwrap_err().to_string().contains(DETECTOR));
+    watched.waive(DETECTOR, "dry", false).await.unwrap();
+    assert_eq!(watched.alerts().await, ["", "", ""]);
+    watched.waive(DETECTOR, "", true).await.unwrap();
+    assert_eq!(watched.alerts().await, ["Leak", "", ""]);
+    watched.waive(DETECTOR, "dry", false).await.unwrap();
+    watched.until_host(1, |record| why_unread(record).is_empty() && KnownFaults::of(record).all().is_empty()).await;
+
+    // The waiver has ended with its fault.
+    bmc.set_property(DETECTORS, "/Members", members);
+    watched.until(["Leak", "", ""]).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_flapping_leak_is_one_fault_and_an_ignored_one_counts_nowhere() {
+    let mut watched = Watched::with_rules("days(1)", r#"h.host.name == "host-2""#).await;
+    watched.site.vendor_of(2).set_leak(true);
+    watched.until_host(2, |record| KnownFaults::of(record).all().iter().any(|known| known.is_ignored)).await;
+    for is_wet in [true, false, true, false] {
+        watched.site.vendor_of(1).set_leak(is_wet);
+        let is_noted = |known: &fleet::hardware::KnownFault| known.quiet_since.is_none() == is_wet;
+        watched.until_host(1, |record| KnownFaults::of(record).all().iter().any(is_noted)).await;
+        assert_eq!(watched.alerts().await, ["Leak", "", ""]);
+    }
+    assert_eq!(watched.watch.figures().lock().unwrap().hosts["leak"], 1);
+    let events = watched.site.store.read().await.unwrap().acts("", "", Default::default(), 99).await.unwrap();
+    assert_eq!(events.iter().filter(|event| event.what.contains("hardware fault")).count(), 1, "{events:?}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_host_that_is_skipped_or_read_in_part_counts_as_unread() {
+    let mut watched = Watched::start().await;
+    watched.site.put_raw_finding(&host(1), FindingId::LOGINS_DELETED.name(), true).await;
+    watched.site.vendor_of(2).set_property("/redfish/v1/Chassis/Tray/Drives", "/Members", "no list");
+    watched.until_host(1, |record| why_unread(record).contains("have been deleted")).await;
+    watched.until_host(2, |record| why_unread(record).contains("/Tray/Drives")).await;
 }

@@ -3,6 +3,7 @@
 mod addresses;
 mod corrections;
 mod keys;
+mod moves;
 
 use std::sync::Arc;
 

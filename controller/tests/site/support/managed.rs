@@ -120,10 +120,15 @@ impl ManagedSite {
 
     /// These hosts, as they are, with the shipped rules. Power needs no time to drain.
     pub(crate) async fn of_hosts(new: &[NewHost], vendors: Vec<VendorBmc>) -> Self {
+        Self::of_hosts_under(shipped_pack(), new, vendors).await
+    }
+
+    /// The same with any rules.
+    pub(crate) async fn of_hosts_under(pack: PathBuf, new: &[NewHost], vendors: Vec<VendorBmc>) -> Self {
         let database = Database::sqlite();
         let store = open(&database).await;
         super::add(&store, &site_network(), new).await;
-        Self { vendors, ..Self::on(store, Vec::new(), database, Some(shipped_pack()), 0).await }
+        Self { vendors, ..Self::on(store, Vec::new(), database, Some(pack), 0).await }
     }
 
     /// One host without DPUs and without a BMC.

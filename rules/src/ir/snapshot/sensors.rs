@@ -16,13 +16,14 @@ area! {
             leaks: Vec<String>,
             /// Parts that the BMC calls critical, and drives whose failure it predicts.
             critical: Vec<String>,
-            /// Parts that it warns of.
+            /// Parts that it warns of, and `ecc_mode NAME` for a GPU whose ECC is off.
             warnings: Vec<String>,
             /// What shows that a chassis is or was open.
             intrusions: Vec<String>,
-            /// Leak detectors that are out of order, and sensors that are called bad and have no reading.
+            /// Leak detectors that are out of order, sensors that are called bad and have no reading, and `bmc MACHINE`
+            /// for a BMC that has failed to show the right machine.
             broken: Vec<String>,
-            /// Hosts with a leak in its rack, itself included.
+            /// Hosts with a leak in its rack, itself included. A leak that the rules ignore is left out.
             leaking_in_rack: i64,
     }
     raw {
@@ -32,7 +33,7 @@ area! {
         critical_at: Option<Micros>,
         /// The same for its warnings.
         warning_at: Option<Micros>,
-        /// Since when no pass has read its BMC.
+        /// Since when no pass has read its BMC completely.
         unread_at: Option<Micros>,
         /// The BMC's reasons, by part.
         reasons: BTreeMap<String, String>,
@@ -45,12 +46,17 @@ area! {
             critical_age: Age(optional) = age(s.now, s.sensors.critical_at) => Age of critical_at,
             /// The same for its warnings.
             warning_age: Age(optional) = age(s.now, s.sensors.warning_at) => Age of warning_at,
-            /// Time for which its BMC could not be read; absent for less than five passes.
+            /// Time for which its BMC was not read completely; absent for less than five passes.
             unread_age: Age(optional) = age(s.now, s.sensors.unread_at) => Age of unread_at,
     }
 }
 
 impl Sensors {
+    /// The reason of a part whose fault the rules ignore. A message that names other parts leaves it out.
+    pub const IGNORED: &'static str = "the rules ignore it";
+    /// The key of the reason for which the BMC is unread. No part has this name.
+    pub const UNREAD: &'static str = "unread";
+
     /// An alert's message with the parts in place of `{sensors.leaks}` and the like, and when the oldest was found.
     pub(crate) fn named_in(&self, message: &str) -> (String, Option<Micros>) {
         let lists = [
@@ -60,11 +66,28 @@ impl Sensors {
             ("{sensors.intrusions}", &self.intrusions, None),
             ("{sensors.broken}", &self.broken, None),
         ];
-        let with_reason =
-            |part: &String| self.reasons.get(part).map_or_else(|| part.clone(), |why| format!("{part} ({why})"));
-        let named = lists.into_iter().filter(|(name, ..)| message.contains(name));
-        named.fold((message.to_owned(), None), |(text, since), (name, parts, at)| {
-            (text.replace(name, &parts.iter().map(with_reason).collect::<Vec<_>>().join(", ")), since.or(at))
-        })
+        let why_unread = self.reasons.get(Self::UNREAD).map_or("", String::as_str);
+        let mut text = message.replace("{sensors.unread}", why_unread);
+        let mut since = if text == message { None } else { self.unread_at };
+        for (placeholder, parts, at) in lists {
+            if message.contains(placeholder) {
+                text = text.replace(placeholder, &self.in_words(parts));
+                since = since.or(at);
+            }
+        }
+        (text, since)
+    }
+
+    fn in_words(&self, parts: &[String]) -> String {
+        let mut named = Vec::new();
+        for part in parts {
+            match self.reasons.get(part) {
+                Some(why) if why == Self::IGNORED => {}
+                Some(why) => named.push(format!("{part} ({why})")),
+                None => named.push(part.clone()),
+            }
+        }
+        // New rules can count a part before the next pass has noted that.
+        if named.is_empty() { parts.join(", ") } else { named.join(", ") }
     }
 }

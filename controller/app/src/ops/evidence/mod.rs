@@ -9,6 +9,7 @@ pub(super) mod image_order;
 pub(super) mod image_status;
 mod measured_boot;
 pub(super) mod results;
+mod sensors;
 mod supernics;
 mod validation;
 pub(super) mod waiver;

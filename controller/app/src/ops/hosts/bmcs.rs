@@ -8,7 +8,7 @@ use store::{BmcKey, StoreError};
 use types::Timestamp;
 
 use crate::{
-    bmc_identity::note_new_key,
+    bmc_identity::{consent_to_plain_http, note_new_key},
     bmc_keys::machines_of,
     ops::{
         caller::{Caller, Permission},
@@ -43,7 +43,8 @@ impl Operations {
         Ok(listed)
     }
 
-    /// Trusts the changed key that the BMC of a host or DPU presents, instead of its former one.
+    /// Trusts the changed key that the BMC of a host or DPU presents, instead of its former one. For a BMC that has
+    /// moved to plain HTTP, it agrees that there is no key.
     pub async fn accept_bmc_key(
         &self,
         caller: &Caller,
@@ -59,6 +60,12 @@ impl Operations {
         let (id, name, bmc) = found.ok_or_else(unknown)?;
         let refused = |why: &str| OpError::FailedPrecondition(format!("the BMC of {name} {why}"));
         let mut tx = self.begin_even_if_paused(caller).await?;
+        if wanted.is_none() && consent_to_plain_http(&mut tx, &record, id, Timestamp::now()).await? {
+            tx.describe(format!("agreed that the BMC of {name} gets its password over plain HTTP"));
+            tx.commit().await?;
+            let url = bmc.origin().unwrap_or_default();
+            return Ok(site::BmcKey { machine: name.to_owned(), url, ..site::BmcKey::default() });
+        }
         let known = tx.bmc_key(&bmc.origin().unwrap_or_default()).await?;
         let known = known.ok_or_else(|| refused("has presented no TLS key yet"))?;
         let presented = match &known.presented {

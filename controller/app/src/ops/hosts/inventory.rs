@@ -2,12 +2,13 @@
 
 use std::collections::HashMap;
 
-use fleet::{FindingId, Host, HostRecord, Labels, NewHost, SiteCache};
+use fleet::{FindingId, Host, HostRecord, Labels, NewHost};
 use proto::site;
-use store::{Added, DeletedHost, ExpectedHost};
+use store::{Added, DeletedHost, ExpectedHost, Store};
 use types::Timestamp;
 
 use crate::{
+    bmc_identity::move_warnings,
     inventory::{
         AddedHosts, Correction, ExpectedEntries, add_hosts_in, complete_known, corrections, description_of,
         expect_hosts_in, plan_expected, plan_hosts, state_hint, undone_by,
@@ -31,11 +32,23 @@ fn missing_logins(host: &NewHost) -> Option<String> {
     (!names.is_empty()).then(|| format!("the site has no password for the BMC of {names}: add the host again with one"))
 }
 
-/// [`missing_logins`] with the hosts' names. A host that has left management is meant to have none.
-fn login_warnings(hosts: &[NewHost], site: &SiteCache) -> Vec<(String, String)> {
-    let has_left = |id| site.host(id).is_some_and(|record| record.finding(id, FindingId::LOGINS_DELETED).is_some());
-    let managed = hosts.iter().filter(|host| !has_left(&host.id));
-    managed.filter_map(|host| Some((host.name.clone(), missing_logins(host)?))).collect()
+/// Returns the warnings about the logins of BMCs, each with its host's name.
+async fn login_warnings(hosts: &[NewHost], store: &Store) -> Result<Vec<(String, String)>, OpError> {
+    let site = store.cached().await?;
+    let mut tx = store.read().await?;
+    let mut all = Vec::new();
+    for host in hosts {
+        // A host that has left management is meant to have no logins.
+        if site.host(&host.id).is_some_and(|record| record.finding(&host.id, FindingId::LOGINS_DELETED).is_some()) {
+            continue;
+        }
+        let mut warnings = move_warnings(&mut tx, &site, host).await?;
+        warnings.extend(missing_logins(host));
+        if !warnings.is_empty() {
+            all.push((host.name.clone(), warnings.join("; ")));
+        }
+    }
+    Ok(all)
 }
 
 /// Refuses hosts that were deleted and not restored.
@@ -65,7 +78,7 @@ impl Operations {
         caller.require(Permission::Operate)?;
         let (hosts, expected) = self.check_descriptions(specs).await?;
         let corrected = corrections(&self.store, &hosts, &expected).await?;
-        let of_logins = login_warnings(&hosts, &*self.store.cached().await?);
+        let of_logins = login_warnings(&hosts, &self.store).await?;
         let AddedHosts { added, changed, unchanged } = self.add_checked(caller, &hosts, &expected).await?;
         let undone = self.undone_by_site_file(&corrected).await;
         let named = |Correction { name, .. }: &Correction| Some(format!("{name}: {}", undone.get(name)?));
@@ -137,7 +150,7 @@ impl Operations {
         let corrected = corrections(&self.store, &hosts, &expected).await?;
         let undone = self.undone_by_site_file(&corrected).await;
         let fields: HashMap<String, _> = corrected.into_iter().map(|one| (one.name, one.changes)).collect();
-        let of_logins = HashMap::from_iter(login_warnings(&hosts, &*self.store.cached().await?));
+        let of_logins = HashMap::from_iter(login_warnings(&hosts, &self.store).await?);
         let line = |name: String, serial, change, expected| {
             let change = match change {
                 Added::New => "add",

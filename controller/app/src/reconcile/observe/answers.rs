@@ -166,7 +166,16 @@ impl BmcReader<'_> {
             wrong,
         ];
         answers.extend(unchanged.map(|unchanged| (rules::Bmc::bios_unchanged.into(), unchanged.into())));
+        if settings.differences.is_some() {
+            answers.extend(self.host_secure_boot().await);
+        }
         answers
+    }
+
+    /// No decision depends on a host's Secure Boot, so a BMC that does not show it has no fault.
+    async fn host_secure_boot(&mut self) -> Option<(FindingId, Value)> {
+        let read = tokio::time::timeout(READ_LIMIT, self.bmc.secure_boot(self.access)).await.ok()?.ok()?;
+        Some((FindingId::SECURE_BOOT, words::secure_boot(read).into()))
     }
 
     async fn dpu_settings(&mut self) -> Answers {

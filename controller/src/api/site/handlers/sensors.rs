@@ -14,6 +14,11 @@ pub(super) async fn get_host_sensors(
     respond(service.sensors()?.sensors(&caller, &request.host).await)
 }
 
+pub(super) async fn waive_fault(service: &SiteService, request: Request<site::WaiveFaultRequest>) -> SiteResult<()> {
+    let (caller, request) = service.split(request);
+    respond(service.ops.waive_fault(&caller, &request).await)
+}
+
 pub(super) async fn get_host_bmc_log(
     service: &SiteService,
     request: Request<site::HostRef>,

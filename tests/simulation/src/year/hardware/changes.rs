@@ -115,6 +115,10 @@ pub(super) async fn repair_bmc(site: &mut Site, at: usize) -> Result<()> {
     if is_there && !is_unasked { Ok(()) } else { set_address(site, at, address).await }
 }
 
+pub(super) fn lacks_detector(site: &Site, at: usize) -> bool {
+    site.world.hardware.with(at, |hardware| hardware.failure_of(Part::Detector).is_some_and(Failure::is_missing))
+}
+
 fn answers(site: &Site, at: usize) -> bool {
     site.machines.with(&site.hosts[at].bmc, |machine| matches!(machine.mood(), Mood::Fine | Mood::Forgetful))
 }

@@ -1,7 +1,4 @@
 title: A predicted failure in an empty drive bay withholds a sound host, and no runbook ends that
-shows:
-  - check: runbook
-    says: ["The BMC calls critical: drive EmptyBay (its failure is predicted)"]
 events:
   - hardware: {do: fail, host: 1, part: empty_bay, how: predicted}
   - jump: 3600

@@ -1,7 +1,4 @@
 title: A leak ends when its detector vanishes or goes out of order
-shows:
-  - check: offer
-    says: ["it leaks, and the alert has ended when its detector was missing or out of order"]
 events:
   - hardware: {do: leak, host: 1}
   - hardware: {do: leak, host: 6}

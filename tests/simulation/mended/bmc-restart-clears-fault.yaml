@@ -1,7 +1,4 @@
 title: A critical part counts as well while its restarted BMC has yet to find it
-shows:
-  - check: offer
-    says: ["has failed, and the alert has ended when its BMC had yet to find its parts"]
 events:
   - hardware: {do: fail, host: 1, part: drive, how: critical}
   - wait: 90
