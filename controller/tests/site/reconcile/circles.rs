@@ -2,18 +2,17 @@
 
 use proto::site;
 
-use crate::support::{Database, ManagedSite, host, settings};
+use crate::support::{Database, ManagedSite, copy_pack, host, settings};
 
-/// Evaluates a host so often with these arms in its state, and returns its alerts of circles.
+/// Evaluates a host so often with these arms in a state of the site's own, and returns its alerts of circles.
 async fn alerts_after(evaluations: usize, arms: &str, before_each: impl AsyncFn(&ManagedSite)) -> Vec<site::Alert> {
     let directory = tempfile::tempdir().unwrap();
-    let pack = directory.path().to_owned();
+    let pack = directory.path().join("rules");
+    copy_pack(&pack);
     let own = format!(
-        r#"state("There").no_sla(){arms}.wait("there");
+        r#"state("There").entry().no_sla(){arms}.wait("there");
         state("Back").no_sla().go("There");
-        counter("tries").kept_in(["There", "Back"]);
-        action("db.clear_request", #{{ kind: ["maintenance"] }});
-        initial("There");"#
+        counter("tries").kept_in(["There", "Back"]);"#
     );
     std::fs::write(pack.join("own.rhai"), own).unwrap();
     let site = ManagedSite::of_pack(Database::sqlite(), pack, 1, "There", 0).await;
