@@ -30,7 +30,7 @@ use super::{
 };
 
 /// Timeouts of the rules that wait minutes for real hardware, in seconds. Rules that lack one are not affected.
-const SHORT_TIMEOUTS: [(&str, i64); 8] = [
+const SHORT_TIMEOUTS: [(&str, i64); 9] = [
     ("bmc_poll_interval", 1),
     ("power_down_wait", 1),
     ("uefi_boot_wait", 1),
@@ -39,6 +39,7 @@ const SHORT_TIMEOUTS: [(&str, i64); 8] = [
     ("power_drain_off", 1),
     ("power_drain_cycle", 1),
     ("power_drain_on", 1),
+    ("fault_quiet_time", 10),
 ];
 /// A start waits until the hosts have settled, but only until this long after it began.
 const SETTLING: Duration = Duration::from_secs(8);
