@@ -18,18 +18,22 @@ pub use eval::{RuleSet, decide::Fallback, track::Seen, unsupplied::UnsetSwitch};
 pub use ir::{
     decision::{Action, Argument, Decision, Delete, DpuStep, FailureChange, Fault, FaultKind, Go, OnFailure, Wait},
     diagnostic::{Diagnostic, LoadError, Place},
+    harm::{
+        deed::{Deed, Deeds, Requested},
+        kinds::Harm,
+    },
     operators::version_numbers,
     pack::{Pack, StateKind},
     purpose::{Purpose, PurposeKind},
     purposes::Purposes,
     signature::{ArgumentType, Impact, KnownAction, KnownArgument},
     snapshot::{
-        ActionRecord, ActionStatus, Answer, Area, Attestation, Bmc, CauseNow, Credentials, Decommission, DpfPhase, Dpu,
-        DpuHealth, Fact, FactId, FactType, Failure, Firmware, Hardware, HardwareHealth, HealthAlert, HealthReport,
-        HealthSuccess, Host, HostHealth, Infiniband, InstallMethod, InstallTask, Instance, JobState, Lockdown,
-        MaintenanceOperation, Measurement, Micros, PowerRequest, PowerState, Reported, Requests, Rotation,
-        ScriptStatus, SecureBoot, Sensors, Site, Snapshot, State, Supplier, TaskState, TpmStatus, UpdatePhase, Updates,
-        UploadStatus, Validation, Value, Vendor, Weekday, fact_dictionary,
+        ActionRecord, ActionStatus, Answer, Area, Attestation, Bmc, CauseNow, Consent, Credentials, Decommission,
+        DpfPhase, Dpu, DpuHealth, Fact, FactId, FactType, Failure, Firmware, Hardware, HardwareHealth, HealthAlert,
+        HealthReport, HealthSuccess, Host, HostHealth, Infiniband, InstallMethod, InstallTask, Instance, JobState,
+        Lockdown, MaintenanceOperation, Measurement, Micros, PowerRequest, PowerState, Reported, Requests, Rotation,
+        ScriptStatus, SecureBoot, Sensors, Site, Snapshot, State, Supplier, TaskState, Tenancy, TpmStatus, UpdatePhase,
+        Updates, UploadStatus, Validation, Value, Vendor, Weekday, fact_dictionary,
     },
     state_path::StatePath,
     trace::{AlertSeen, ArmResult, ArmTrace, Decided, Explanation, FactSeen, Trace, TraceStep},
@@ -37,7 +41,10 @@ pub use ir::{
 };
 pub use lang::{files::read_pack_files, format::format, load::verbs, options::LoadOptions};
 pub use load::{load_files, load_pack, load_pack_with};
-pub use prove::{Comparison, Consequence, ImpactOf, Proof, Sameness, Verdict, Violation, compare};
+pub use prove::{
+    Cause, Comparison, Consequence, HarmProof, HarmSite, ImpactOf, Proof, Safety, Sameness, Verdict, Violation,
+    WayStep, compare,
+};
 pub use suite::{
     CaseResult, Expectation, ExpectedAction, ExpectedDpu, SuiteResult, UntestedArm,
     diff::{Change, ChangeKind, diff, purpose_changes},

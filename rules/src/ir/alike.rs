@@ -60,7 +60,7 @@ impl Pack {
     }
 
     /// Arms without their places, and with names for the numbers of states and gates, which differ between packs.
-    fn comparable_arms<'a>(&'a self, arms: &'a [usize]) -> impl Iterator<Item = impl PartialEq> {
+    pub(crate) fn comparable_arms<'a>(&'a self, arms: &'a [usize]) -> impl Iterator<Item = impl PartialEq> {
         let path = |state: usize| self.states.get(state).map(|state| &state.path);
         arms.iter().filter_map(|arm| self.arms.get(*arm)).map(move |arm| {
             let Arm {
@@ -76,6 +76,8 @@ impl Pack {
                 notes,
                 cause,
                 clears_failure,
+                may_interrupt,
+                may_retire,
             } = arm;
             let (to, gate, reason) = match verb {
                 Verb::Go(to) | Verb::HostGo(to) => (path(*to), None, None),
@@ -85,7 +87,7 @@ impl Pack {
             };
             let gate = gate.map(|(Gate { name, place: _, guard, reason }, or_fail)| (name, guard, reason, or_fail));
             let split = split.as_ref().map(|(guard, others)| (guard, others.and_then(path)));
-            let effects = (actions, counts, resets, notes, cause, clears_failure);
+            let effects = (actions, counts, resets, notes, cause, clears_failure, may_interrupt, may_retire);
             (std::mem::discriminant(verb), to, gate, reason, conditions, select, split, effects)
         })
     }

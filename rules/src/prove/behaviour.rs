@@ -61,7 +61,7 @@ impl<'a> Behaviour<'a> {
         };
         let reads_instance =
             state.reads.facts.iter().any(|fact| [Instance::present, Instance::tenant].contains(&fact.id));
-        if !state.of_dpu && reads_instance {
+        if !state.of_dpu && reads_instance && !subject.pack.purposes.keeps_tenants_off(state.path.as_str()) {
             let free = Self::decisions(subject, state, Hosts::WithoutTenant);
             let allocated = Self::decisions(subject, state, Hosts::WithInstance);
             own.takes_instance =

@@ -23,7 +23,7 @@ use crate::{
         diagnostic::{Diagnostic, Place},
         pack::{Arm, DeclaredState, Verb},
         read_set::RecordKind,
-        snapshot::{Area as _, Fact, Host, Relation, Site, Snapshot, State},
+        snapshot::{Area as _, Fact, Host, Instance, Relation, Site, Snapshot, State},
         trace::ArmResult,
     },
 };
@@ -65,8 +65,10 @@ impl ArmKind {
     }
 }
 
+/// An instance counts as fixed, because only its tenant brings it and has it released.
 fn is_fixed(fact: &Fact) -> bool {
-    [Site::NAME, State::NAME].contains(&fact.area) || [Host::labels, Host::model, Host::reserved_for].contains(&fact.id)
+    [Site::NAME, State::NAME].contains(&fact.area)
+        || [Host::labels, Host::model, Host::reserved_for, Instance::present].contains(&fact.id)
 }
 
 /// One host may be able to take this way.

@@ -1,28 +1,28 @@
 //! What an edit of a pack changes for any host.
 
-use std::collections::{BTreeMap, BTreeSet};
-
-use serde::Serialize;
+use std::collections::BTreeSet;
 
 use super::{
     behaviour::{Behaviour, alert_effects},
-    effect::{Effect, ImpactOf, impact, unworded},
+    blame::{Blame, Blamed, HostsIn},
+    change::{Change, Gravity},
+    comparison::{Cause, Comparison, Consequence, Sameness},
+    declared::{declared_changes, time_limit},
+    edits::{Edit, EditKind, Edits},
+    effect::{Effect, ImpactOf, unworded},
     encode::Subject,
     health::sources,
-    logic::{Bit, Logic, NO},
+    invariants::Prover,
+    later::{Follower, path},
+    logic::{Bit, Logic},
     memory::Reach,
-    term::UNBOUND,
+    new_harms::{NewHarm, new_harms},
+    onward::Ahead,
     witness::{Found, find},
 };
 use crate::{
     eval::RuleSet,
-    ir::{
-        limits,
-        pack::{DeclaredState, Pack},
-        purpose::{Purpose, PurposeKind},
-        signature::Impact,
-        snapshot::Snapshot,
-    },
+    ir::{limits, pack::Pack, snapshot::Snapshot},
 };
 
 /// Hosts that may be sought in vain for one consequence.
@@ -30,246 +30,214 @@ const MAX_UNSURE: usize = 4;
 /// Consequences that get an example.
 const MAX_EXAMPLES: usize = 8;
 
-/// Whether two packs treat every host alike.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "snake_case")]
-#[non_exhaustive]
-pub enum Sameness {
-    /// They differ at most in their words, and in the order of what does not depend on it.
-    Equivalent,
-    /// They differ for a host that the real evaluator has confirmed, or in what they declare of states.
-    Different,
-    /// They may differ.
-    Undecided,
-}
-
-/// What an edit changes.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-#[non_exhaustive]
-pub struct Comparison {
-    /// The answer in one word.
-    pub verdict: Sameness,
-    /// The gravest first.
-    pub consequences: Vec<Consequence>,
-}
-
-/// One thing that the new pack does to a host and the old does not, or the reverse.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-#[non_exhaustive]
-pub struct Consequence {
-    /// E.g. `can now interrupt a host, by redfish.force_restart`.
-    pub what: String,
-    /// The states in which the solver has not excluded it.
-    pub states: Vec<String>,
-    /// Whether a host with an instance can be among them.
-    pub tenants: bool,
-    /// Whether the real evaluator has confirmed it, or it is in what the packs declare.
-    pub confirmed: bool,
-    /// A file of tests with such a host, which expects what the new pack does; only of the gravest consequences.
-    pub test: Option<String>,
-}
-
-/// An effect that one pack has for hosts for which the other has not: whether that is the new pack, and the effect.
-type Change = (bool, Effect);
-
 /// Compares two packs over all hosts.
 #[must_use]
 pub fn compare(old: &RuleSet, new: &RuleSet, impacts: ImpactOf) -> Comparison {
-    let found = if old.hash() == new.hash() && (&old.timeouts, &old.limits) == (&new.timeouts, &new.limits) {
-        Some(Vec::new())
-    } else {
-        Logic::ask(limits::PROOF_STEPS, |logic| consequences(logic, old, new, impacts))
-    };
-    let verdict = match &found {
-        Some(all) if all.is_empty() => Sameness::Equivalent,
-        Some(all) if all.iter().any(|one| one.confirmed) => Sameness::Different,
-        _ => Sameness::Undecided,
-    };
-    Comparison { verdict, consequences: found.unwrap_or_default() }
+    if old.hash() == new.hash() && (&old.timeouts, &old.limits) == (&new.timeouts, &new.limits) {
+        return Comparison::empty(Sameness::Equivalent);
+    }
+    Logic::ask(limits::PROOF_STEPS, |logic| compare_with(logic, old, new, impacts))
+        .unwrap_or_else(|| Comparison::empty(Sameness::Undecided))
 }
 
-fn consequences(logic: &Logic, old: &RuleSet, new: &RuleSet, impacts: ImpactOf) -> Vec<Consequence> {
-    let (sources, has_other_reports) = (sources(&[old, new]), old.reports != new.reports);
+fn compare_with(logic: &Logic, old: &RuleSet, new: &RuleSet, impacts: ImpactOf) -> Comparison {
+    let sources = sources(&[old, new]);
     let was = Subject { logic, pack: old, sources: &sources, reports_tag: 0 };
-    let is = Subject { pack: new, reports_tag: has_other_reports.into(), ..was };
-    let judging = |pack: &'_ Pack| (pack.views.judged_by, pack.views.prevents.clone());
-    let asks_alerts = has_other_reports || judging(old) != judging(new);
-    let alerts =
-        Vec::from_iter(alert_effects(&was).chain(alert_effects(&is)).filter(|_| asks_alerts).collect::<BTreeSet<_>>());
-    let mut reach = Reach::of(is);
-    let (mut changes, mut declared) = (BTreeMap::<Change, Vec<(usize, Bit)>>::new(), declared_changes(old, new));
-    for (number, (behaviour, solver)) in reach.states.iter_mut().enumerate() {
+    let is = Subject { pack: new, reports_tag: (old.reports != new.reports).into(), ..was };
+    let mut prover = Prover::new(new, is, impacts);
+    let mut declared = declared_changes(old, new);
+    let mut blame = Blame::new(Edits::between(old, new), alerts_to_compare(&was, &is));
+    for (number, (behaviour, solver)) in prover.reach.states.iter_mut().enumerate() {
         let Some(former) = old.state(&behaviour.state.path).map(|state| Behaviour::of(was, state)) else { continue };
         if time_limit(&former) != time_limit(behaviour) {
             declared.entry("has another time limit").or_default().push(behaviour.state.path.to_string());
         }
-        let (before, after) = (former.effects(&alerts), behaviour.effects(&alerts));
-        for effect in before.keys().chain(after.keys()).collect::<BTreeSet<_>>() {
-            let [before, after] = [&before, &after].map(|effects| effects.get(effect).copied().unwrap_or(NO));
-            for (is_new, when) in [(true, logic.and(after, !before)), (false, logic.and(before, !after))] {
-                if when != NO && solver.may_hold_with_any_dpus(&[when]) {
-                    let key = if matches!(effect, Effect::Decides(_)) {
-                        (true, Effect::Decides(String::new()))
-                    } else {
-                        (is_new, effect.clone())
-                    };
-                    changes.entry(key).or_default().push((number, when));
-                }
+        blame.add_state(number, &former, behaviour, solver);
+    }
+
+    let mut follower = Follower::new(was, is, impacts);
+    let mut suspicions = Vec::new();
+    for (edit, blamed) in &blame.by_edit {
+        for (change, hosts) in blamed.changes.clone() {
+            let gravity = change.gravity(new, impacts);
+            suspicions.push(Suspicion { edit, blamed, gravity, change, hosts, ahead: None });
+        }
+        for later in follower.follow(blamed, &mut prover.reach) {
+            let ahead = Some(later.ahead);
+            suspicions.push(Suspicion {
+                edit,
+                blamed,
+                gravity: later.gravity,
+                change: later.entry,
+                hosts: later.from,
+                ahead,
+            });
+        }
+    }
+    suspicions.sort_by_key(|suspicion| suspicion.gravity);
+
+    let harms = new_harms(&mut prover, old, &blame);
+    let mut comparison = Search { logic, old, new, reach: prover.reach }.confirm_all(suspicions, harms, &blame);
+    for (what, states) in declared {
+        let one = Consequence { what: what.to_owned(), states, tenants: false, confirmed: true, test: None };
+        comparison.add(&one);
+        comparison.causes.push(Cause { consequences: vec![one], ..Cause::default() });
+    }
+    comparison
+}
+
+/// Returns the questions to the report that hosts are judged by, unless both packs judge alike.
+fn alerts_to_compare(old: &Subject<'_>, new: &Subject<'_>) -> Vec<Effect> {
+    let judging = |pack: &Pack| (pack.views.judged_by, pack.views.prevents.clone());
+    if old.pack.reports == new.pack.reports && judging(old.pack) == judging(new.pack) {
+        return Vec::new();
+    }
+    Vec::from_iter(alert_effects(old).chain(alert_effects(new)).collect::<BTreeSet<_>>())
+}
+
+/// A consequence of an edit that the solver has not excluded.
+struct Suspicion<'a> {
+    edit: &'a Option<Edit>,
+    blamed: &'a Blamed,
+    gravity: Gravity,
+    change: Change,
+    hosts: Vec<HostsIn>,
+    /// If the change is a move, what that leads to.
+    ahead: Option<Ahead>,
+}
+
+impl Suspicion<'_> {
+    fn describe(&self, pack: &Pack) -> String {
+        match &self.ahead {
+            Some(ahead) if ahead.effect != self.change.effect => {
+                let later = Change { is_new: true, effect: ahead.effect.clone() };
+                format!("{} later in {}", later.describe(self.gravity), path(pack, ahead.state))
             }
+            _ => self.change.describe(self.gravity),
         }
     }
-    let gravity = |(is_new, effect): &Change| match effect {
-        Effect::Does(action) if *is_new => 2 - impact(new, impacts, action) as u8,
-        Effect::Deletes | Effect::Boots(_) => 2 * u8::from(!*is_new),
-        Effect::Allocatable => 1 + u8::from(*is_new),
-        Effect::Decides(_) => 9,
-        _ => 3 + u8::from(!*is_new),
-    };
-    let mut changes = Vec::from_iter(changes);
-    changes.sort_by_key(|(change, _)| gravity(change));
-    let mut all: Vec<Consequence> = Vec::new();
-    for (change, mut places) in changes {
-        if matches!(change.1, Effect::Decides(_)) {
-            let is_named = |state: &DeclaredState| {
-                all.iter().any(|one| one.confirmed && one.states.iter().any(|named| named == state.path.as_str()))
-            };
-            places.retain(|(state, _)| !new.states.get(*state).is_some_and(is_named));
-        }
-        let what = describe(&change, new, impacts);
-        let case = Case { logic, old, new, change: &change, wants_test: all.len() < MAX_EXAMPLES };
-        all.extend((!places.is_empty()).then(|| case.consequence(what, &mut reach, &places)));
-    }
-    let of_states = |(what, states): (&str, _)| Consequence {
-        what: what.to_owned(),
-        states,
-        tenants: false,
-        confirmed: true,
-        test: None,
-    };
-    all.into_iter().chain(declared.into_iter().map(of_states)).collect()
 }
 
-/// The formulas of a state's time limit. Equal ones are the same limit.
-fn time_limit(behaviour: &Behaviour<'_>) -> impl PartialEq + use<> {
-    let (encoder, pack) = (&behaviour.of_host, behaviour.of_host.subject.pack);
-    let suspended = || pack.no_sla_while.as_ref().map(|guard| encoder.guard(guard, UNBOUND));
-    behaviour.state.sla.as_ref().map(|limit| (encoder.value(&limit.expr, UNBOUND), suspended()))
-}
-
-/// What has changed beside guards and arms, with its states.
-fn declared_changes(old: &Pack, new: &Pack) -> BTreeMap<&'static str, Vec<String>> {
-    let flags = |state: &DeclaredState| (state.kind, state.of_dpu, state.barrier, state.aside);
-    let of_dpus = |pack: &Pack, other: &Pack| -> Vec<String> {
-        pack.states
-            .iter()
-            .filter(|state| state.of_dpu && other.has_state(&state.path))
-            .map(|state| state.path.to_string())
-            .collect()
-    };
-    let those = |pack: &Pack, differs: &dyn Fn(&DeclaredState) -> bool| -> Vec<String> {
-        pack.states.iter().filter(|state| differs(state)).map(|state| state.path.to_string()).collect()
-    };
-    let reordered =
-        of_dpus(new, old).into_iter().zip(of_dpus(old, new)).filter(|(is, was)| is != was).map(|(is, _)| is);
-    let has_other_purposes = |state: &DeclaredState| {
-        let path = state.path.as_str();
-        old.has_state(&state.path) && old.purposes.of_state(path).ne(new.purposes.of_state(path))
-    };
-    let all = [
-        ("has a new state", those(new, &|state| !old.has_state(&state.path))),
-        ("lacks a state", those(old, &|state| !new.has_state(&state.path))),
-        (
-            "has another kind of state",
-            those(new, &|state| old.state(&state.path).is_some_and(|was| flags(was) != flags(state))),
-        ),
-        ("gives a state other purposes", those(new, &has_other_purposes)),
-        ("starts new hosts elsewhere", those(new, &|state| state.path == new.initial && old.initial != new.initial)),
-        ("has states of DPUs in another order", reordered.collect()),
-    ];
-    let mut all: BTreeMap<_, _> = all.into_iter().filter(|(_, states)| !states.is_empty()).collect();
-    all.extend((old.impacts != new.impacts).then(|| ("gives actions another class", Vec::new())));
-    let mut of_alerts = Purpose::all().filter(|purpose| purpose.kind() != PurposeKind::State);
-    if of_alerts.any(|purpose| old.purposes.patterns(purpose).ne(new.purposes.patterns(purpose))) {
-        all.insert("gives probes or classifications other purposes", Vec::new());
-    }
-    // The controller reads some of them itself.
-    let differs = |old: &BTreeMap<_, i64>, new: &BTreeMap<_, i64>| {
-        old.iter().any(|(name, was)| new.get(name).is_some_and(|is| is != was))
-    };
-    all.extend(
-        (differs(&old.timeouts, &new.timeouts) || differs(&old.limits, &new.limits))
-            .then(|| ("has other times or limits", Vec::new())),
-    );
-    all
-}
-
-fn describe((is_new, effect): &Change, pack: &Pack, impacts: ImpactOf) -> String {
-    match effect {
-        Effect::Does(action) if *is_new && action.starts_with("instance.release") => {
-            format!("can now end an instance, by {action}")
-        }
-        Effect::Does(action) if *is_new => match impact(pack, impacts, action) {
-            Impact::Destroys => format!("can now erase or destroy, by {action}"),
-            Impact::Interrupts => format!("can now restart or interrupt, by {action}"),
-            Impact::Harmless => format!("can now do {action}"),
-        },
-        Effect::Allocatable if !is_new => "can now withhold a host from tenants".to_owned(),
-        _ if *is_new => format!("can now {}", effect.describe()),
-        _ => format!("may no longer {}", effect.describe()),
+/// Returns an edit as a cause, still without consequences.
+fn cause(edit: &Option<Edit>, blame: &Blame<'_>) -> Cause {
+    Cause {
+        at: edit.as_ref().map(|edit| edit.place.clone()),
+        removed: edit.as_ref().is_some_and(|edit| edit.kind == EditKind::Removed),
+        consequences: Vec::new(),
+        passed_over: blame.by_edit.get(edit).into_iter().flat_map(|blamed| &blamed.passed_over).cloned().collect(),
     }
 }
 
-/// The search for a host with one change.
-struct Case<'a> {
+/// The search for hosts that the real evaluator treats as suspected.
+struct Search<'a> {
     logic: &'a Logic,
     old: &'a RuleSet,
     new: &'a RuleSet,
-    change: &'a Change,
-    wants_test: bool,
+    reach: Reach<'a>,
 }
 
-impl Case<'_> {
-    fn is_confirmed(&self, host: &Snapshot) -> bool {
-        match self.change {
-            (_, Effect::Decides(_)) => unworded(self.old.decision(host)) != unworded(self.new.decision(host)),
-            (is_new, effect) => (effect.happens(self.new, host), effect.happens(self.old, host)) == (*is_new, !*is_new),
+/// Hosts among which an example is sought.
+struct Candidates {
+    state: usize,
+    bits: Vec<Bit>,
+    have_tenants: bool,
+}
+
+impl Search<'_> {
+    fn confirm_all(mut self, suspicions: Vec<Suspicion<'_>>, harms: Vec<NewHarm>, blame: &Blame<'_>) -> Comparison {
+        let mut harms = harms.into_iter().peekable();
+        let add_harm = |comparison: &mut Comparison, harm: NewHarm| {
+            comparison.add(&harm.consequence);
+            comparison.add_to_cause(cause(&harm.edit, blame), harm.consequence);
+        };
+        let mut comparison = Comparison::empty(Sameness::Equivalent);
+        // "Decides otherwise" is said only of the states of which nothing more exact is said.
+        let mut explained = BTreeSet::new();
+        for mut suspicion in suspicions {
+            while let Some(harm) = harms.next_if(|harm| harm.gravity < suspicion.gravity) {
+                add_harm(&mut comparison, harm);
+            }
+            let edit = suspicion.edit;
+            if matches!(suspicion.change.effect, Effect::Decides(_)) {
+                suspicion.hosts.retain(|hosts| !explained.contains(&(edit, hosts.state)));
+            }
+            if suspicion.hosts.is_empty() {
+                continue;
+            }
+            let consequence = self.consequence(&suspicion, comparison.consequences.len() < MAX_EXAMPLES);
+            let mut listed = consequence.clone();
+            if suspicion.ahead.is_none() {
+                listed.what = suspicion.change.listed_as(suspicion.gravity);
+            }
+            comparison.add(&listed);
+            if !suspicion.blamed.own.contains(&suspicion.change) {
+                continue;
+            }
+            if consequence.confirmed {
+                explained.extend(suspicion.hosts.iter().map(|hosts| (edit, hosts.state)));
+            }
+            comparison.add_to_cause(cause(edit, blame), consequence);
         }
+        harms.for_each(|harm| add_harm(&mut comparison, harm));
+        comparison
     }
 
-    fn consequence(&self, what: String, reach: &mut Reach<'_>, places: &[(usize, Bit)]) -> Consequence {
-        let path = |state: usize| self.new.states.get(state).map_or("", |state| state.path.as_str());
-        let mut states: Vec<String> = places.iter().map(|(state, _)| path(*state).to_owned()).collect();
+    fn consequence(&mut self, suspicion: &Suspicion<'_>, wants_test: bool) -> Consequence {
+        let Self { logic, old, new, .. } = *self;
+        let is_confirmed = |host: &Snapshot| has_changed(&suspicion.change, old, new, host);
+        let mut states: Vec<_> = suspicion.hosts.iter().map(|hosts| path(new, hosts.state).to_owned()).collect();
         states.dedup();
+        let mut one =
+            Consequence { what: suspicion.describe(new), states, tenants: false, confirmed: false, test: None };
+
         // The best example is a tenant's host, then one that can come there.
-        let mut visits: Vec<_> = reach.visits.iter().collect();
+        let mut visits: Vec<_> = self.reach.visits.iter().collect();
         visits.sort_by_key(|visit| !visit.memory.has_instance);
         let reached = visits.into_iter().flat_map(|visit| {
-            let here = places.iter().filter(|(state, _)| *state == visit.state);
-            here.map(|(state, when)| {
-                (*state, [visit.memory.bits(self.logic, self.new), vec![*when]].concat(), visit.memory.has_instance)
+            suspicion.hosts.iter().filter(|hosts| hosts.state == visit.state).map(|hosts| Candidates {
+                state: hosts.state,
+                bits: [&visit.bits[..], &[hosts.when]].concat(),
+                have_tenants: visit.memory.has_instance,
             })
         });
-        let (mut tenants, mut unsure, mut found) = (false, 0, None);
-        for (state, bits, has_instance) in
-            reached.chain(places.iter().map(|(state, when)| (*state, vec![*when], false)))
-        {
-            let Some((_, solver)) = reach.states.get_mut(state) else { continue };
-            match find(self.logic, solver, path(state), &bits, &|host| self.is_confirmed(host)) {
+        let any = |hosts: &HostsIn| Candidates { state: hosts.state, bits: vec![hosts.when], have_tenants: false };
+        let mut unsure = 0;
+        for Candidates { state, bits, have_tenants } in reached.chain(suspicion.hosts.iter().map(any)) {
+            let Some((_, solver)) = self.reach.states.get_mut(state) else { continue };
+            match find(logic, solver, path(new, state), &bits, &is_confirmed) {
                 Found::None => continue,
-                Found::Host(sketch) => found = Some((sketch, has_instance)),
                 Found::Unsure => unsure += 1,
+                Found::Host(sketch) => {
+                    one.confirmed = true;
+                    if wants_test {
+                        let is_example =
+                            |host: &Snapshot| (host.instance.present || !have_tenants) && is_confirmed(host);
+                        one.test = Some(sketch.shortened(&is_example).test(&one.what, new));
+                    }
+                }
             }
-            tenants |= has_instance;
-            if found.is_some() || unsure >= MAX_UNSURE {
+            one.tenants |= have_tenants;
+            if one.confirmed || unsure >= MAX_UNSURE {
                 break;
             }
         }
-        let confirmed = found.is_some();
-        let test = found.filter(|_| self.wants_test).map(|(sketch, has_instance)| {
-            sketch
-                .shortened(&|host| (host.instance.present || !has_instance) && self.is_confirmed(host))
-                .test(&what, self.new)
-        });
-        Consequence { what, states, tenants, confirmed, test }
+        if let Some(ahead) = &suspicion.ahead {
+            one.confirmed &= self.happens(ahead);
+        }
+        one
+    }
+
+    fn happens(&mut self, ahead: &Ahead) -> bool {
+        let Some((_, solver)) = self.reach.states.get_mut(ahead.state) else { return false };
+        let happens = |host: &Snapshot| ahead.effect.happens(self.new, host);
+        matches!(find(self.logic, solver, path(self.new, ahead.state), &ahead.hosts, &happens), Found::Host(_))
+    }
+}
+
+/// True if the real evaluator shows a change for this host.
+fn has_changed(change: &Change, old: &RuleSet, new: &RuleSet, host: &Snapshot) -> bool {
+    match &change.effect {
+        Effect::Decides(_) => unworded(old.decision(host)) != unworded(new.decision(host)),
+        effect => effect.happens(new, host) == change.is_new && effect.happens(old, host) != change.is_new,
     }
 }

@@ -7,10 +7,11 @@ use crate::{
     ir::{
         decision::{Action, Decision, DpuStep, OnFailure},
         expr::{Expr, Query, ReportRef},
+        invariant::Invariant,
         pack::Pack,
         signature::Impact,
-        snapshot::Snapshot,
-        view::{BootTarget, ConsoleUse, Prevented},
+        snapshot::{Instance, Snapshot},
+        view::{BootTarget, ConsoleUse, Prevented, ScoutTask},
     },
 };
 
@@ -47,6 +48,15 @@ impl Effect {
         Self::Boots(target.name())
     }
 
+    /// True if arms decide on it, and not lines such as `boots` or `scout_task`.
+    pub(super) fn is_of_arms(&self) -> bool {
+        match self {
+            Self::Does(action) => ScoutTask::ALL.iter().all(|task| task.action() != **action),
+            Self::Deletes | Self::Allocatable | Self::Enters(_) | Self::Decides(_) => true,
+            _ => false,
+        }
+    }
+
     /// After "can".
     pub(super) fn describe(&self) -> String {
         match self {
@@ -78,7 +88,7 @@ impl Effect {
             Self::Boots(target) => rules.boots(host).is_some_and(|choice| choice.target.name() == *target),
             Self::Allocatable => {
                 !host.host.cleaning_due
-                    && rules.prevented_by(Prevented::Allocation, host).is_none()
+                    && rules.prevented_by(Prevented::Allocation, &without_tenant(host)).is_none()
                     && takes_instance(rules, host)
             }
             Self::Enters(state) => {
@@ -107,11 +117,30 @@ impl Effect {
 
 /// The controller's test of a free host: the rules leave it where it is, and would move it for an instance.
 pub(super) fn takes_instance(rules: &RuleSet, host: &Snapshot) -> bool {
-    let mut allocated = host.clone();
-    allocated.instance.present = true;
     !host.instance.present
         && !rules.is_dpu_state(&host.state.path)
-        && matches!((rules.decision(host), rules.decision(&allocated)), (Decision::Wait(_), Decision::Go(_)))
+        && !rules.purposes.keeps_tenants_off(host.state.path.as_str())
+        && matches!(rules.decision(&without_tenant(host)), Decision::Wait(_))
+        && matches!(rules.decision(&with_instance(host)), Decision::Go(_))
+}
+
+/// Returns a free host as it is before `instance.tenant` asks for it.
+fn without_tenant(host: &Snapshot) -> Snapshot {
+    let mut free = host.clone();
+    free.instance.tenant.clear();
+    free
+}
+
+/// Returns a free host as it is once `instance.tenant` has got it.
+pub(super) fn with_instance(host: &Snapshot) -> Snapshot {
+    let mut allocated = host.clone();
+    allocated.instance.present = true;
+    allocated
+}
+
+/// True if an invariant reads `instance.tenant`. For `allocates`, it then speaks of the host with that tenant's instance.
+pub(super) fn names_tenant(invariant: &Invariant) -> bool {
+    invariant.conditions.iter().flat_map(|(guard, _)| &guard.reads.facts).any(|fact| fact.id == Instance::tenant)
 }
 
 fn steps(decision: &Decision) -> &[DpuStep] {

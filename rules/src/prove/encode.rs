@@ -5,14 +5,15 @@ use std::{cell::RefCell, collections::HashMap, sync::Arc};
 use super::{
     logic::{Atom, Bit, Logic, NO, YES},
     operators::{Answer, Value},
-    term::{Bound, DpuNumber, Named, OWN_DPUS, Term, Unknown, What},
+    term::{Bound, DpuNumber, Filter, ITEM, Named, OWN_DPUS, Term, UNBOUND, Unknown, Unmodelled, What},
 };
 use crate::ir::{
     expr::{DEPTH, Expr, FactRef, Owner, Quantifier, Query, Record},
     guard::{Guard, Polarity},
     operators::Op,
     pack::{DeclaredState, Pack},
-    snapshot::{Dpu, FactId, FactType, Instance, State, fact_dictionary},
+    read_set::ReadSet,
+    snapshot::{Dpu, FactId, FactType, Host, Instance, Site, State, Tenancy, fact_by_id},
 };
 
 /// What all states of a pack share.
@@ -32,6 +33,8 @@ pub(super) enum Hosts {
     InState,
     /// The same, once each has got an instance.
     WithInstance,
+    /// The same, before a tenant has asked for them.
+    WithoutTenant,
     /// Those with a DPU in the state, which may be ahead of the others.
     WithDpuInState,
 }
@@ -48,13 +51,21 @@ pub(super) struct Encoder<'a> {
 impl Logic {
     /// A fact of the host, or of a DPU.
     pub(super) fn fact(&self, id: FactId, dpu: Option<DpuNumber>) -> Term {
-        let fact = fact_dictionary().into_iter().find(|fact| fact.id == id);
+        let fact = fact_by_id(id);
         fact.map_or(Term::Absent, |fact| Term::Unknown(Unknown { dpu, what: What::Fact(Named(fact)) }))
     }
 
     /// A fact of the host that is always true or false.
     pub(super) fn holds(&self, id: FactId) -> Bit {
+        if id == Tenancy::unwiped {
+            return self.or(self.holds(Host::cleaning_due), self.awaits_first_wipe());
+        }
         self.atom(Atom::True(self.fact(id, None)))
+    }
+
+    /// The host is new, and the boot service can wipe it.
+    pub(super) fn awaits_first_wipe(&self) -> Bit {
+        self.and(self.holds(Host::is_new), self.holds(Site::boot_service))
     }
 }
 
@@ -116,7 +127,10 @@ impl<'a> Encoder<'a> {
                 self.any_dpu(bound, *depth, false, |bound| self.truth(body, bound).negated()).negated()
             }
             (Expr::Each(Quantifier::Any | Quantifier::All, ..), _) => {
-                let Value { cases, error } = self.opaque(expr, bound);
+                if let Some(value) = self.of_members(expr) {
+                    return logic.answer(&value);
+                }
+                let Value { cases, error } = self.opaque(expr, bound, Unmodelled::List);
                 let is = |wanted| {
                     logic.any(
                         cases
@@ -147,12 +161,13 @@ impl<'a> Encoder<'a> {
             (Expr::Dpus, _) => {
                 self.count(|_| Answer::of(YES), &Term::Unknown(Unknown { dpu: None, what: What::Dpus }).into())
             }
-            (Expr::Each(Quantifier::Count, depth, _), [body]) => {
-                self.count(|dpu| self.truth(body, bind(bound, *depth, dpu)), &self.opaque(expr, bound))
+            (Expr::Each(Quantifier::Count, depth, _), [body]) => self
+                .count(|dpu| self.truth(body, bind(bound, *depth, dpu)), &self.opaque(expr, bound, Unmodelled::Dpus)),
+            (Expr::Each(Quantifier::Count, ..), _) => {
+                self.of_members(expr).unwrap_or_else(|| self.opaque(expr, bound, Unmodelled::List))
             }
-            (Expr::Item(_) | Expr::Each(Quantifier::Count, ..) | Expr::Report(_, Query::Alerts), _) => {
-                self.opaque(expr, bound)
-            }
+            (Expr::Item(_), _) => ITEM.into(),
+            (Expr::Report(_, Query::Alerts), _) => self.opaque(expr, bound, Unmodelled::Alerts),
             (Expr::Each(..) | Expr::Report(..) | Expr::Apply(Op::And | Op::Or, _), _)
             | (Expr::Apply(Op::Not, _), [_]) => self.truth(expr, bound).into(),
             (Expr::If(parts), _) => {
@@ -185,6 +200,11 @@ impl<'a> Encoder<'a> {
             return self.path.clone();
         } else if fact.id == Instance::present && self.hosts == Hosts::WithInstance {
             return Term::Bool(true).into();
+        } else if fact.id == Instance::tenant && self.hosts == Hosts::WithoutTenant {
+            return Term::Text("".into()).into();
+        }
+        if fact.id == Tenancy::unwiped {
+            return Answer::of(logic.holds(fact.id)).into();
         }
         let unknown = Unknown { dpu: at.dpu().map(|depth| self::at(bound, depth)), what: What::Fact(Named(fact)) };
         let known = if fact.reported || fact.optional { logic.atom(Atom::Known(unknown.clone())) } else { YES };
@@ -231,17 +251,57 @@ impl<'a> Encoder<'a> {
         value
     }
 
+    /// Encodes `any`, `all` or `count` of a list of texts. Returns `None` if the condition is no [`Filter`], or can fail,
+    /// so that the order of the members matters.
+    fn of_members(&self, expr: &Expr) -> Option<Value> {
+        let logic = self.logic;
+        let Expr::Each(quantifier, depth, parts) = expr else { return None };
+        let [body, lists] = &**parts else { return None };
+        if !expr.dpus().is_empty() || has_item_in_closure(body, *depth) {
+            return None;
+        }
+        let body = self.truth(body, UNBOUND);
+        if body.error != NO {
+            return None;
+        }
+        let lists = self.value(lists, UNBOUND);
+        let mut value = Value { error: lists.error, ..Value::NONE };
+        for (case, list) in &lists.cases {
+            let list = list.list()?;
+            let some = |condition| logic.has_some(Filter { list, condition });
+            let any = |body: Answer| Answer { yes: some(body.yes), no: !some(!body.no), error: NO };
+            match quantifier {
+                Quantifier::Any => logic.add_cases(&mut value, *case, &any(body).into()),
+                Quantifier::All => logic.add_cases(&mut value, *case, &any(body.negated()).negated().into()),
+                Quantifier::Count => {
+                    let is_known = !some(logic.and(!body.yes, !body.no));
+                    let count = match body.yes {
+                        NO => Term::Int(0).into(),
+                        condition => logic.counted(Term::Unknown(Filter { list, condition }.count())),
+                    };
+                    logic.add_cases(&mut value, logic.and(*case, is_known), &count);
+                }
+            }
+        }
+        Some(value)
+    }
+
     /// An expression of which nothing is known but that it depends on the host alone.
-    fn opaque(&self, expr: &Expr, bound: Bound) -> Value {
+    fn opaque(&self, expr: &Expr, bound: Bound, what: Unmodelled) -> Value {
         let (logic, reports) = (self.logic, &self.subject.pack.reports);
-        let name = format!("{expr:?} {} {}", self.subject.reports_tag, self.hosts == Hosts::WithInstance);
+        let hosts = match self.hosts {
+            Hosts::WithInstance => Hosts::WithInstance,
+            Hosts::WithoutTenant if may_read_tenant(expr, self.subject.pack) => Hosts::WithoutTenant,
+            _ => Hosts::InState,
+        };
+        let name = format!("{expr:?} {} {hosts:?}", self.subject.reports_tag);
         logic.spend(name.len() as u64 / 16);
         let flag = |can: bool, kind: &str| {
-            if can { logic.atom(Atom::True(Term::Opaque(format!("{name} {kind}").into(), bound))) } else { NO }
+            if can { logic.atom(Atom::True(Term::Opaque(format!("{name} {kind}").into(), bound, what))) } else { NO }
         };
         let error = flag(expr.can_fail(&|report| reports.can_fail(report)), "fails");
         let unknown = flag(expr.can_be_unknown(&|report| reports.can_be_unknown(report)), "is unknown");
-        Value { cases: vec![(logic.and(!error, !unknown), Term::Opaque(name.into(), bound))], error }
+        Value { cases: vec![(logic.and(!error, !unknown), Term::Opaque(name.into(), bound, what))], error }
     }
 
     /// Whether a condition holds for some DPU. The search ends at the first for which it holds or fails, and if
@@ -277,4 +337,26 @@ impl<'a> Encoder<'a> {
         let yes = first(yes, logic.or(error, unknown));
         Answer { yes, no: !some(&|answer| !answer.no), error: logic.and(!yes, first(error, unknown)) }
     }
+}
+
+/// True if an `any`, `all` or `count` within an expression reads the text that is bound at this depth.
+fn has_item_in_closure(expr: &Expr, depth: u8) -> bool {
+    let mut found = false;
+    expr.walk(&mut |part| {
+        if matches!(part, Expr::Each(..)) {
+            part.walk(&mut |inner| found |= *inner == Expr::Item(depth));
+        }
+    });
+    found
+}
+
+/// True if an expression reads `instance.tenant`, or a report of a pack in which some report does.
+fn may_read_tenant(expr: &Expr, pack: &Pack) -> bool {
+    let mut reads = ReadSet::of(expr);
+    if !reads.reports.is_empty() {
+        for part in pack.reports.reports.iter().flat_map(|report| &report.parts) {
+            part.when.iter().chain(&part.unclassified).for_each(|guard| reads.add(&guard.reads));
+        }
+    }
+    reads.facts.iter().any(|fact| fact.id == Instance::tenant)
 }

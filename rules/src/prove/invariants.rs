@@ -1,16 +1,20 @@
 //! Decides invariants: no visit of a state may have a host for which a forbidden effect happens.
 
+use std::collections::BTreeMap;
+
 use serde::Serialize;
 
 use super::{
     behaviour::Behaviour,
-    effect::{Effect, ImpactOf, impact, takes_instance},
+    effect::{Effect, ImpactOf, impact, names_tenant, takes_instance, with_instance},
     encode::Subject,
     health::sources,
     logic::{Bit, Logic, NO},
     memory::{Reach, Step},
     sketch::Sketch,
-    witness::{Found, find},
+    vacuity::why_empty,
+    violation::{Violation, WayStep},
+    witness::{Found, find, obstacle},
 };
 use crate::{
     eval::RuleSet,
@@ -20,6 +24,7 @@ use crate::{
         invariant::{Event, Invariant},
         limits,
         operators::Op,
+        signature::Impact,
         snapshot::Snapshot,
         state_path::is_within,
         trace::ArmResult,
@@ -28,6 +33,11 @@ use crate::{
 
 /// Hosts that may be sought in vain for one invariant.
 const MAX_UNSURE: usize = 12;
+
+pub(super) const TOO_LONG: &str = "the proof takes more than its limit of steps";
+
+/// The pack of 0.4.0 restates the budget under this title. An exemption from the budget covers that line, and no other.
+const RESTATED_BUDGET: &str = "A tenant's running system is interrupted unasked";
 
 /// An invariant, and whether it holds.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -58,20 +68,6 @@ pub enum Verdict {
     },
 }
 
-/// A host to which it happens.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-#[non_exhaustive]
-pub struct Violation {
-    /// What the rules can do, e.g. `do redfish.force_restart in Assigned/Ready`.
-    pub what: String,
-    /// The line that does it.
-    pub by: Place,
-    /// The states, and the tenant's steps, that lead there.
-    pub way: Vec<String>,
-    /// A file of tests with the host, which expects what the rules do now.
-    pub test: String,
-}
-
 impl RuleSet {
     /// Whether the pack has a `never` line.
     #[must_use]
@@ -98,17 +94,27 @@ impl RuleSet {
         if invariants.is_empty() {
             return Vec::new();
         }
+        self.decide_then(invariants, impacts, &[], |_| {})
+    }
+
+    /// Decides the invariants, and lets `more` ask further questions about the same visits.
+    pub(super) fn decide_then(
+        &self,
+        invariants: &[&Invariant],
+        impacts: ImpactOf,
+        exempt_rules: &[String],
+        more: impl FnOnce(&mut Prover<'_>) + Send,
+    ) -> Vec<Proof> {
         let mut verdicts = Vec::new();
         Logic::ask(limits::PROOF_STEPS, |logic| {
             let sources = sources(&[self]);
-            let reach = Reach::of(Subject { logic, pack: self, sources: &sources, reports_tag: 0 });
-            let deeds = reach.states.iter().map(|(behaviour, _)| behaviour.deeds()).collect();
-            let mut prover = Prover { rules: self, logic, impacts, reach, deeds };
+            let subject = Subject { logic, pack: self, sources: &sources, reports_tag: 0 };
+            let mut prover = Prover { exempt_rules, ..Prover::new(self, subject, impacts) };
             verdicts
                 .extend(invariants.iter().map(|invariant| prover.decide(invariant)).take_while(|_| !logic.is_spent()));
+            more(&mut prover);
         });
-        let too_long =
-            std::iter::repeat(Verdict::Undecided { why: "the proof takes more than its limit of steps".to_owned() });
+        let too_long = std::iter::repeat(Verdict::Undecided { why: TOO_LONG.to_owned() });
         let proof =
             |(one, verdict): (&&Invariant, _)| Proof { never: one.name.to_string(), at: one.place.clone(), verdict };
         invariants.iter().zip(verdicts.into_iter().chain(too_long)).map(proof).collect()
@@ -116,20 +122,39 @@ impl RuleSet {
 }
 
 /// An effect, for which hosts it happens, its line, and whether that is a DPU's.
-type Deed<'a> = (Effect, Bit, &'a Place, bool);
+pub(super) type Deed<'a> = (Effect, Bit, &'a Place, bool);
 /// A forbidden effect, for which hosts it happens and is forbidden, and its line.
-type Suspect<'a> = (Effect, [Bit; 2], &'a Place);
+pub(super) type Suspect<'a> = (Effect, [Bit; 2], &'a Place);
 
-struct Prover<'a> {
-    rules: &'a RuleSet,
-    logic: &'a Logic,
-    impacts: ImpactOf,
-    reach: Reach<'a>,
+pub(super) struct Prover<'a> {
+    pub(super) rules: &'a RuleSet,
+    pub(super) logic: &'a Logic,
+    pub(super) impacts: ImpactOf,
+    pub(super) reach: Reach<'a>,
     /// Of each state.
-    deeds: Vec<Vec<Deed<'a>>>,
+    pub(super) deeds: Vec<Vec<Deed<'a>>>,
+    /// The site's setting of that name.
+    pub(super) exempt_rules: &'a [String],
+    /// Whether a host was found that takes an arm, by the visit and the arm's number.
+    confirmed_arms: BTreeMap<(usize, usize), bool>,
 }
 
 impl<'a> Prover<'a> {
+    pub(super) fn new(rules: &'a RuleSet, subject: Subject<'a>, impacts: ImpactOf) -> Self {
+        let reach = Reach::of(subject);
+        let deeds = reach.states.iter().map(|(behaviour, _)| behaviour.deeds()).collect();
+        Self { rules, logic: subject.logic, impacts, reach, deeds, exempt_rules: &[], confirmed_arms: BTreeMap::new() }
+    }
+
+    /// True if the invariant restates the budget, and the effect is an interruption by an arm that is exempt from that.
+    fn is_exempt(&self, invariant: &Invariant, behaviour: &Behaviour<'a>, effect: &Effect, place: &Place) -> bool {
+        let Effect::Does(action) = effect else { return false };
+        let mut arms = behaviour.taken.iter().filter(|taken| taken.arm.place == *place);
+        *invariant.name == *RESTATED_BUDGET
+            && impact(self.rules, self.impacts, action) == Impact::Interrupts
+            && arms.any(|taken| self.rules.is_exempt(taken.number, self.exempt_rules))
+    }
+
     fn is_forbidden(&self, invariant: &Invariant, state: &str, effect: &Effect) -> bool {
         invariant.events.iter().any(|event| match (event, effect) {
             (Event::Does(name), Effect::Does(action)) => name == action,
@@ -143,22 +168,30 @@ impl<'a> Prover<'a> {
 
     /// For each state, its forbidden effects with the hosts that the invariant speaks of. A condition that needs an unknown
     /// fact may hold.
-    fn suspects(&self, invariant: &Invariant) -> Vec<Vec<Suspect<'a>>> {
+    pub(super) fn suspects(&self, invariant: &Invariant) -> Vec<Vec<Suspect<'a>>> {
         let of_state = |((behaviour, _), deeds): (&(Behaviour<'a>, _), &Vec<Deed<'a>>)| {
             let forbidden =
                 deeds.iter().filter(|(effect, ..)| self.is_forbidden(invariant, behaviour.state.path.as_str(), effect));
             let suspect = |(effect, when, place, is_for_dpu): &Deed<'a>| {
-                let (encoder, bound) = behaviour.encoder(*is_for_dpu);
-                let applies = encoder.conditions(&invariant.conditions, bound);
+                let applies = behaviour.conditions(invariant, *effect == Effect::Allocatable, *is_for_dpu);
                 (effect.clone(), [*when, self.logic.and(!applies.no, !applies.error)], *place)
             };
-            forbidden.map(suspect).collect()
+            forbidden
+                .filter(|(effect, _, place, _)| !self.is_exempt(invariant, behaviour, effect, place))
+                .map(suspect)
+                .collect()
         };
         self.reach.states.iter().zip(&self.deeds).map(of_state).collect()
     }
 
-    fn decide(&mut self, invariant: &Invariant) -> Verdict {
-        let (rules, suspects, mut doubts) = (self.rules, self.suspects(invariant), Vec::new());
+    pub(super) fn decide(&mut self, invariant: &Invariant) -> Verdict {
+        self.decide_among(invariant, &self.suspects(invariant))
+    }
+
+    /// Decides an invariant as if each state had no other forbidden effects than its `suspects`.
+    pub(super) fn decide_among(&mut self, invariant: &Invariant, suspects: &[Vec<Suspect<'a>>]) -> Verdict {
+        let rules = self.rules;
+        let mut doubts = Vec::new();
         let applies = |host: &Snapshot| {
             let conditions = invariant.conditions.iter().map(|(guard, polarity)| guard.condition(*polarity));
             let all = Expr::apply(Op::And, conditions);
@@ -167,110 +200,161 @@ impl<'a> Prover<'a> {
         for visit in 0..self.reach.visits.len() {
             let state = self.reach.visits.get(visit).map_or(0, |visit| visit.state);
             for (effect, bits, place) in suspects.get(state).into_iter().flatten() {
-                let is_violated = |host: &Snapshot| applies(host) && effect.happens(rules, host);
+                let is_violated = |host: &Snapshot| {
+                    let is_for_tenant = *effect == Effect::Allocatable && names_tenant(invariant);
+                    let is_meant = if is_for_tenant { applies(&with_instance(host)) } else { applies(host) };
+                    is_meant && effect.happens(rules, host)
+                };
                 let path = rules.states.get(state).map_or("", |state| state.path.as_str());
                 let what = || format!("{} in {path}", effect.describe());
                 match self.find(visit, bits, &is_violated) {
                     Found::None => continue,
                     Found::Host(sketch) if self.is_reached(visit) => {
                         return Verdict::Violated(self.violation(
-                            invariant,
+                            &invariant.name,
                             visit,
                             what(),
                             place,
-                            sketch,
-                            &is_violated,
+                            &shortened(sketch, &is_violated),
                         ));
                     }
-                    Found::Host(_) | Found::Unsure => {
-                        doubts.push(format!("{place} may {}, but no such host was found", what()))
-                    }
+                    Found::Host(_) | Found::Unsure => doubts.push(self.doubt(visit, bits, place, &what())),
                 }
                 if doubts.len() >= MAX_UNSURE {
                     return Verdict::Undecided { why: doubts.swap_remove(0) };
                 }
             }
         }
-        if doubts.is_empty() && !self.can_apply(invariant) {
-            doubts.push("its conditions hold for no host, so it forbids nothing".to_owned());
+        if doubts.is_empty() {
+            doubts.extend(why_empty(self.logic, &mut self.reach, invariant));
         }
         doubts.into_iter().next().map_or(Verdict::Proved, |why| Verdict::Undecided { why })
     }
 
-    fn can_apply(&mut self, invariant: &Invariant) -> bool {
-        self.reach.states.iter_mut().any(|(behaviour, solver)| {
-            [false, true].into_iter().any(|is_for_dpu| {
-                let (encoder, bound) = behaviour.encoder(is_for_dpu);
-                solver.may_hold_with_any_dpus(&[encoder.conditions(&invariant.conditions, bound).yes])
-            })
-        })
+    /// Says why it is neither excluded nor confirmed that the line at `place` does `what` to the hosts of `bits`.
+    pub(super) fn doubt(&mut self, visit: usize, bits: &[Bit], place: &Place, what: &str) -> String {
+        let cause = match self.unconfirmed_step(visit) {
+            None => self.obstacle(visit, bits),
+            Some((from, Step::Arm(taken))) => {
+                format!("on the way, at {}, {}", taken.arm.place, self.obstacle(from, &[taken.when]))
+            }
+            Some((_, Step::Allocation(free))) => {
+                format!("where a tenant gets the host, {}", self.obstacle(free, &[self.takes_instance(free)]))
+            }
+            Some(_) => {
+                let start = self.steps_to(visit).into_iter().next().map(|step| step.what).unwrap_or_default();
+                format!("the way begins in {start}, a state that no rule leads to")
+            }
+        };
+        format!("{place} may {what}, but no such host was found: {cause}")
     }
 
-    fn find(&mut self, visit: usize, bits: &[Bit], is_confirmed: &impl Fn(&Snapshot) -> bool) -> Found {
+    fn obstacle(&mut self, visit: usize, bits: &[Bit]) -> String {
+        let Some(visit) = self.reach.visits.get(visit) else { return String::new() };
+        let Some((behaviour, solver)) = self.reach.states.get_mut(visit.state) else { return String::new() };
+        let all = [&visit.bits[..], bits].concat();
+        obstacle(self.logic, solver, behaviour.state.path.as_str(), &all)
+    }
+
+    fn takes_instance(&self, visit: usize) -> Bit {
+        let state = self.reach.visits.get(visit).and_then(|visit| self.reach.states.get(visit.state));
+        state.map_or(NO, |(behaviour, _)| behaviour.takes_instance)
+    }
+
+    pub(super) fn find(&mut self, visit: usize, bits: &[Bit], is_confirmed: &impl Fn(&Snapshot) -> bool) -> Found {
         let Some(visit) = self.reach.visits.get(visit).filter(|_| !bits.contains(&NO)) else { return Found::None };
         let Some((behaviour, solver)) = self.reach.states.get_mut(visit.state) else { return Found::None };
-        let all = [&visit.memory.bits(self.logic, self.rules)[..], bits].concat();
+        let all = [&visit.bits[..], bits].concat();
         find(self.logic, solver, behaviour.state.path.as_str(), &all, is_confirmed)
     }
 
     /// Whether the real evaluator confirms each step of the way to a visit.
-    fn is_reached(&mut self, visit: usize) -> bool {
-        let (rules, steps) = (self.rules, self.reach.way_to(visit).iter().map(|visit| visit.from).collect::<Vec<_>>());
-        steps.into_iter().all(|(from, step)| {
-            let found = match step {
-                Step::Arm(taken) => self.find(from, &[taken.when], &|host| {
-                    let steps = rules.decide(host).trace.steps;
-                    steps.iter().any(|step| {
-                        step.arm as usize == taken.number
-                            && matches!(step.result, ArmResult::Taken | ArmResult::Blocked)
-                    })
-                }),
-                Step::Allocation(free) => {
-                    let state = self.reach.visits.get(free).and_then(|visit| self.reach.states.get(visit.state));
-                    let takes = Vec::from_iter(state.map(|(behaviour, _)| behaviour.takes_instance));
-                    self.find(free, &takes, &|host| takes_instance(rules, host))
-                }
-                Step::Start | Step::Release | Step::OtherDpu => return true,
-                Step::Assumed => return false,
-            };
-            matches!(found, Found::Host(_))
-        })
+    pub(super) fn is_reached(&mut self, visit: usize) -> bool {
+        self.unconfirmed_step(visit).is_none()
     }
 
-    fn violation(
-        &self,
-        invariant: &Invariant,
-        visit: usize,
-        what: String,
-        by: &Place,
-        sketch: Sketch,
-        is_violated: &impl Fn(&Snapshot) -> bool,
-    ) -> Violation {
-        let visits = self.reach.way_to(visit);
-        let words = visits.iter().filter_map(|visit| match visit.from.1 {
-            Step::Start | Step::Assumed | Step::Arm(_) => {
-                self.rules.states.get(visit.state).map(|state| state.path.to_string())
-            }
-            Step::Allocation(_) => Some("(a tenant gets it)".to_owned()),
-            Step::Release => Some("(its release is requested)".to_owned()),
-            Step::OtherDpu => None,
-        });
-        let mut way: Vec<_> = words.collect();
-        way.dedup();
-        // The example keeps what is remembered, so that it is a host that can come there.
-        let remembered = |host: &Snapshot| {
-            (
-                host.instance.present,
-                host.instance.deletion_requested,
-                host.host.use_admin_network,
-                host.state.notes.clone(),
-                host.failure.cause.clone(),
-            )
-        };
-        let before = sketch.host().as_ref().map(remembered);
-        let test = sketch
-            .shortened(&|host| Some(remembered(host)) == before && is_violated(host))
-            .test(&invariant.name, self.rules);
-        Violation { what, by: by.clone(), way, test }
+    /// Returns the first step on the way to a visit for which no host is found, with the visit that it leaves.
+    fn unconfirmed_step(&mut self, visit: usize) -> Option<(usize, Step<'a>)> {
+        let steps: Vec<_> = self.reach.way_to(visit).iter().map(|visit| visit.from).collect();
+        steps.into_iter().find(|(from, step)| !self.is_confirmed(*from, *step))
     }
+
+    fn is_confirmed(&mut self, from: usize, step: Step<'a>) -> bool {
+        let Step::Arm(taken) = step else { return self.has_host_for(from, step) };
+        if let Some(is_confirmed) = self.confirmed_arms.get(&(from, taken.number)) {
+            return *is_confirmed;
+        }
+        let is_confirmed = self.has_host_for(from, step);
+        self.confirmed_arms.insert((from, taken.number), is_confirmed);
+        is_confirmed
+    }
+
+    fn has_host_for(&mut self, from: usize, step: Step<'a>) -> bool {
+        let rules = self.rules;
+        let found = match step {
+            Step::Arm(taken) => self.find(from, &[taken.when], &|host| {
+                let steps = rules.decide(host).trace.steps;
+                steps.iter().any(|step| {
+                    step.arm as usize == taken.number && matches!(step.result, ArmResult::Taken | ArmResult::Blocked)
+                })
+            }),
+            Step::Allocation(free) => {
+                self.find(free, &[self.takes_instance(free)], &|host| takes_instance(rules, host))
+            }
+            Step::Start | Step::Release | Step::OtherDpu | Step::World(_) => return true,
+            Step::Assumed => return false,
+        };
+        matches!(found, Found::Host(_))
+    }
+
+    /// Returns the steps that lead to a visit.
+    fn steps_to(&self, visit: usize) -> Vec<WayStep> {
+        let mut steps = Vec::new();
+        for visit in self.reach.way_to(visit) {
+            let (before, step) = visit.from;
+            let what = match step {
+                Step::Start | Step::Assumed | Step::Arm(_) => {
+                    self.rules.states.get(visit.state).map_or("", |state| state.path.as_str())
+                }
+                Step::Allocation(_) => "(a tenant gets it)",
+                Step::Release => "(its release is requested)",
+                Step::OtherDpu | Step::World("") => continue,
+                Step::World(words) => words,
+            };
+            let by = if let Step::Arm(taken) = step { Some(taken.arm.place.clone()) } else { None };
+            let from = self.reach.visits.get(before).map_or(visit.state, |before| before.state);
+            steps.push(WayStep { what: what.to_owned(), by, from });
+        }
+        steps
+    }
+
+    pub(super) fn violation(&self, title: &str, visit: usize, what: String, by: &Place, sketch: &Sketch) -> Violation {
+        let mut steps = self.steps_to(visit);
+        let mut way: Vec<_> = steps.iter().map(|step| step.what.clone()).collect();
+        way.dedup();
+        let state = self.reach.visits.get(visit).map_or(0, |visit| visit.state);
+        steps.push(WayStep { what: what.clone(), by: Some(by.clone()), from: state });
+        let deed = self.deeds.get(state).into_iter().flatten().find(|(_, _, place, _)| *place == by);
+        let effect = deed.map(|(effect, ..)| effect.clone());
+        let test = sketch.test(title, self.rules);
+        let has_instance = self.reach.visits.get(visit).is_some_and(|visit| visit.memory.has_instance);
+        Violation { what, by: by.clone(), way, test, steps, has_instance, effect }
+    }
+}
+
+/// Returns the example without the facts that it does not need. It keeps what is remembered, so that it is a host that
+/// can come there.
+pub(super) fn shortened(sketch: Sketch, is_violated: &impl Fn(&Snapshot) -> bool) -> Sketch {
+    let remembered = |host: &Snapshot| {
+        (
+            host.instance.present,
+            host.instance.deletion_requested,
+            host.host.use_admin_network,
+            host.tenancy.clone(),
+            host.state.notes.clone(),
+            host.failure.cause.clone(),
+        )
+    };
+    let before = sketch.host().as_ref().map(remembered);
+    sketch.shortened(&|host| Some(remembered(host)) == before && is_violated(host))
 }

@@ -3,43 +3,13 @@
 use std::{
     cell::{Cell, RefCell},
     collections::HashMap,
-    ops::Not,
     sync::Arc,
     thread,
 };
 
+pub(super) use super::bit::{Bit, NO, YES};
 use super::term::{DpuNumber, OWN_DPUS, Slot, Term, Unknown};
 use crate::ir::limits;
-
-/// A formula, or its negation.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub(super) struct Bit(u32);
-
-pub(super) const NO: Bit = Bit(0);
-pub(super) const YES: Bit = Bit(1);
-
-impl Not for Bit {
-    type Output = Self;
-
-    fn not(self) -> Self {
-        Self(self.0 ^ 1)
-    }
-}
-
-impl Bit {
-    pub(super) fn is_negated(self) -> bool {
-        self.0 & 1 == 1
-    }
-
-    /// Without its negation.
-    pub(super) fn plain(self) -> Self {
-        Self(self.0 & !1)
-    }
-
-    pub(super) fn is(self, wanted: bool) -> Self {
-        if wanted { self } else { !self }
-    }
-}
 
 /// A statement without parts.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
@@ -63,6 +33,16 @@ pub(super) enum Atom {
     Before(Bit, Bit),
     /// The DPU that is decided is the least advanced.
     Leads,
+}
+
+impl Atom {
+    /// Returns the term that the statement is about, if it is about one.
+    pub(super) fn term(&self) -> Option<&Term> {
+        match self {
+            Self::True(term) | Self::AtLeast(term, _) | Self::Is(term, _) | Self::Fails(term) => Some(term),
+            _ => None,
+        }
+    }
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use super::{
     logic::{Atom, Bit, Logic, NO, YES},
-    term::Term,
+    term::{Filter, Term},
 };
 use crate::ir::{
     line::Compare,
@@ -166,8 +166,10 @@ impl Logic {
             (Encoding::Empty, [text]) => truth(self.is(text, &"".into())),
             (Encoding::Head, [list]) => {
                 let some = self.has_members(list);
-                Value { cases: vec![(some, whole()), (!some, Term::Absent)], error: NO }
+                let first = list.list().map_or_else(whole, |list| Term::Unknown(Filter::all_of(list).first()));
+                Value { cases: vec![(some, first), (!some, Term::Absent)], error: NO }
             }
+            (_, [list]) if op == Op::Length && list.is_list() => self.counted(length(list)),
             _ if entry.takes.iter().all(|(_, gives)| *gives == Kind::Bool) => truth(self.atom(Atom::True(whole()))),
             _ => {
                 let error = if entry.can_fail { self.atom(Atom::Fails(whole())) } else { NO };
@@ -177,10 +179,16 @@ impl Logic {
     }
 
     fn has_members(&self, list: &Term) -> Bit {
-        self.at_least(&Term::Apply(Op::Length, [list.clone()].into()), 1)
+        self.at_least(&length(list), 1)
     }
 
-    fn at_least(&self, number: &Term, least: i64) -> Bit {
+    /// Returns a count of members. Zero is a case of its own, so that every use of it says whether there is a member.
+    pub(super) fn counted(&self, count: Term) -> Value {
+        let some = self.at_least(&count, 1);
+        Value { cases: vec![(some, count), (!some, Term::Int(0))], error: NO }
+    }
+
+    pub(super) fn at_least(&self, number: &Term, least: i64) -> Bit {
         match number.range() {
             (lowest, _) if lowest >= least => YES,
             (_, highest) if highest < least => NO,
@@ -208,13 +216,21 @@ impl Logic {
         if is_no_word { NO } else { self.atom(Atom::Is(term.clone(), Arc::clone(text))) }
     }
 
-    fn equal(&self, one: &Term, other: &Term) -> Bit {
+    pub(super) fn equal(&self, one: &Term, other: &Term) -> Bit {
         match (one.min(other), one.max(other)) {
             (Term::Absent, _) => NO,
             (number @ Term::Int(_), term) => self.and(self.not_less(term, number), self.not_less(number, term)),
+            (Term::Text(one), Term::Text(other)) => YES.is(one == other),
             (Term::Text(text), term) => self.is(term, text),
             (one, other) if one == other => YES,
             (one, other) => self.atom(Atom::True(Term::Apply(Op::Equal, [one.clone(), other.clone()].into()))),
         }
+    }
+}
+
+fn length(list: &Term) -> Term {
+    match list.list() {
+        Some(list) => Term::Unknown(Filter::all_of(list).count()),
+        None => Term::Apply(Op::Length, [list.clone()].into()),
     }
 }

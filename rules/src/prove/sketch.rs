@@ -58,7 +58,7 @@ impl Sketch {
                 let at = NOW.saturating_sub(value.as_u64().unwrap_or_default().saturating_mul(1_000_000));
                 self.put(below("actions", &[name, "at"]), at.into());
             }
-            What::Dpus => {}
+            What::Dpus | What::Count(_) | What::First(_) | What::Item => {}
         }
     }
 
@@ -147,8 +147,23 @@ fn flow(value: &Yaml) -> String {
                 && text.chars().all(|letter| letter.is_ascii_alphanumeric() || "_./-".contains(letter))
                 && text.parse::<types::Truth>().is_err()
                 && !text.eq_ignore_ascii_case("null");
-            if is_word { text.clone() } else { format!("'{}'", types::one_line(text).replace('\'', "''")) }
+            if is_word { text.clone() } else { quoted(text) }
         }
         other => serde_yaml::to_string(other).unwrap_or_default().trim().to_owned(),
     }
+}
+
+/// Quotes a text so that it is read back exactly. A guard may depend on its spaces.
+fn quoted(text: &str) -> String {
+    if !text.contains(char::is_control) {
+        return format!("'{}'", text.replace('\'', "''"));
+    }
+    let escaped = |letter: char| {
+        if letter.is_control() || matches!(letter, '"' | '\\') {
+            format!("\\x{:02x}", u32::from(letter))
+        } else {
+            letter.to_string()
+        }
+    };
+    format!("\"{}\"", text.chars().map(escaped).collect::<String>())
 }

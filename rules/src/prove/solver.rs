@@ -9,8 +9,10 @@ use std::{
 use batsat::{Callbacks, Lit, SolverInterface as _, SolverOpts, lbool};
 
 use super::{
+    lists::{Questions, ROUNDS},
     logic::{Atom, Bit, Logic, Node},
-    term::{DpuNumber, Term, Unknown},
+    term::{DpuNumber, OWN_DPUS, Term, Unknown},
+    texts::PartTest,
 };
 use crate::ir::{operand::Operand, snapshot::FactType};
 
@@ -43,17 +45,19 @@ pub(super) struct Solver<'a> {
     sat: batsat::Solver<Budget<'a>>,
     literals: HashMap<Bit, Lit, ahash::RandomState>,
     about: HashMap<Term, About, ahash::RandomState>,
+    lists: Questions,
 }
 
 impl<'a> Solver<'a> {
     pub(super) fn new(logic: &'a Logic) -> Self {
         let sat = batsat::Solver::new(SolverOpts::default(), Budget(logic));
-        Self { logic, sat, literals: HashMap::default(), about: HashMap::default() }
+        Self { logic, sat, literals: HashMap::default(), about: HashMap::default(), lists: Questions::default() }
     }
 
     /// False if no host satisfies all of them, or no work is left.
     pub(super) fn may_hold(&mut self, bits: &[Bit]) -> bool {
         let assumed: Vec<Lit> = bits.iter().map(|bit| self.literal(*bit)).collect();
+        self.add_laws_of_lists();
         self.logic.spend(10) && self.sat.solve_limited(&assumed) == lbool::TRUE
     }
 
@@ -62,6 +66,10 @@ impl<'a> Solver<'a> {
     pub(super) fn may_hold_with_any_dpus(&mut self, bits: &[Bit]) -> bool {
         if !self.may_hold(bits) {
             return false;
+        }
+        // Most formulas need no further DPU, which spares the large formula below.
+        if self.may_hold(&[bits, &[!self.logic.has_dpu(OWN_DPUS)]].concat()) {
+            return true;
         }
         let (logic, mut further, mut seen, mut open) = (self.logic, Vec::new(), HashSet::new(), bits.to_vec());
         while let Some(bit) = open.pop().map(Bit::plain) {
@@ -105,6 +113,16 @@ impl<'a> Solver<'a> {
         reasons
     }
 
+    fn add_laws_of_lists(&mut self) {
+        for _ in 0..ROUNDS {
+            for law in self.lists.take_laws(self.logic) {
+                let holds = self.literal(law);
+                self.clause(&[holds]);
+            }
+        }
+        self.lists.drop_new();
+    }
+
     fn clause(&mut self, literals: &[Lit]) {
         self.sat.add_clause_reuse(&mut literals.to_vec());
     }
@@ -138,6 +156,7 @@ impl<'a> Solver<'a> {
 
     /// Adds how a new statement relates to the others about its term.
     fn relate(&mut self, atom: Atom, own: Lit) {
+        self.lists.meet(self.logic, &atom);
         let mut clauses: Vec<[Lit; 2]> = Vec::new();
         let follows = |test: &Term, text: &str, is: Lit, holds: Lit| {
             let value = test.value(&|_| Some(Operand::Text(text.to_owned().into())))?.ok()?;
@@ -163,6 +182,7 @@ impl<'a> Solver<'a> {
                 let Some(term) = only_text(&test).cloned().map(Term::Unknown) else { return };
                 let about = self.about.entry(term.clone()).or_default();
                 clauses.extend(about.texts.iter().filter_map(|(text, is)| follows(&test, text, *is, own)));
+                clauses.extend(among_parts(&test, own, &about.tests));
                 about.tests.push((test, own));
                 self.add_words(&term);
             }
@@ -181,6 +201,23 @@ impl<'a> Solver<'a> {
             words.iter().map(|word| self.literal(logic.atom(Atom::Is(term.clone(), (*word).into())))).collect();
         self.clause(&words);
     }
+}
+
+/// Returns how a test for a part of a text implies or excludes the other tests of that text.
+fn among_parts(test: &Term, own: Lit, others: &[(Term, Lit)]) -> Vec<[Lit; 2]> {
+    let mut clauses = Vec::new();
+    let Some(test) = PartTest::of(test) else { return clauses };
+    for (other, holds) in others {
+        let Some(other) = PartTest::of(other) else { continue };
+        if test.implies(&other) {
+            clauses.push([!own, *holds]);
+        } else if other.implies(&test) {
+            clauses.push([!*holds, own]);
+        } else if test.excludes(&other) {
+            clauses.push([!own, !*holds]);
+        }
+    }
+    clauses
 }
 
 /// The one unknown of a term, if that is a text.

@@ -7,6 +7,7 @@ use std::{
     sync::Arc,
 };
 
+use super::bit::{Bit, YES};
 use crate::ir::{
     expr::DEPTH,
     health::StoredSource,
@@ -28,6 +29,13 @@ pub(super) const UNBOUND: Bound = [99; DEPTH];
 /// A fact, told apart by its name.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Named(pub(super) &'static Fact);
+
+impl Named {
+    /// Returns the unknown for this fact of the host.
+    pub(super) fn unknown(self) -> Unknown {
+        Unknown { dpu: None, what: What::Fact(self) }
+    }
+}
 
 impl PartialEq for Named {
     fn eq(&self, other: &Self) -> bool {
@@ -55,6 +63,42 @@ impl Hash for Named {
     }
 }
 
+/// The members of one of the host's lists that satisfy a condition.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub(super) struct Filter {
+    pub(super) list: Named,
+    /// A formula about [`ITEM`] and the host, but about no particular DPU.
+    pub(super) condition: Bit,
+}
+
+impl Filter {
+    pub(super) fn all_of(list: Named) -> Self {
+        Self { list, condition: YES }
+    }
+
+    pub(super) fn count(self) -> Unknown {
+        Unknown { dpu: None, what: What::Count(self) }
+    }
+
+    pub(super) fn first(self) -> Unknown {
+        Unknown { dpu: None, what: What::First(self) }
+    }
+}
+
+/// The member that a filter's condition speaks of.
+pub(super) const ITEM: Term = Term::Unknown(Unknown { dpu: None, what: What::Item });
+
+/// The kinds of expressions of which the formulas know nothing.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub(super) enum Unmodelled {
+    /// A question to a list that is no [`Filter`].
+    List,
+    /// The number of a report's alerts.
+    Alerts,
+    /// A count among more DPUs than [`OWN_DPUS`].
+    Dpus,
+}
+
 /// What an unknown is.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(super) enum What {
@@ -67,6 +111,12 @@ pub(super) enum What {
     Age(Arc<str>),
     /// How many DPUs there are, if more than [`OWN_DPUS`].
     Dpus,
+    /// How many members pass a filter.
+    Count(Filter),
+    /// The first member that passes a filter, or any text if none does.
+    First(Filter),
+    /// See [`ITEM`].
+    Item,
 }
 
 /// The first is that of an action that was not tried.
@@ -83,9 +133,9 @@ impl Unknown {
     pub(super) fn kind(&self) -> FactType {
         match &self.what {
             What::Fact(fact) => fact.0.kind,
-            What::Note(_) => FactType::Text,
+            What::Note(_) | What::First(_) | What::Item => FactType::Text,
             What::Status(_) => FactType::Word(STATUSES),
-            What::Counter(_) | What::Tries(_) | What::Age(_) | What::Dpus => FactType::Age,
+            What::Counter(_) | What::Tries(_) | What::Age(_) | What::Dpus | What::Count(_) => FactType::Age,
         }
     }
 }
@@ -110,7 +160,7 @@ pub(super) enum Term {
     Unknown(Unknown),
     Apply(Op, Rc<[Term]>),
     /// Some function of the host and these DPUs, which its text names.
-    Opaque(Rc<str>, Bound),
+    Opaque(Rc<str>, Bound, Unmodelled),
 }
 
 impl Term {
@@ -152,6 +202,27 @@ impl Term {
         matches!(self, Self::Unknown(unknown) if unknown.kind() == FactType::Texts)
     }
 
+    /// Returns the fact, if the term is a list of the host.
+    pub(super) fn list(&self) -> Option<Named> {
+        match self {
+            Self::Unknown(Unknown { dpu: None, what: What::Fact(fact) }) if self.is_list() => Some(*fact),
+            _ => None,
+        }
+    }
+
+    /// Returns the term with a text in place of [`ITEM`]. What becomes constant is computed.
+    pub(super) fn with_item(&self, text: &Self) -> Self {
+        match self {
+            Self::Apply(op, parts) => {
+                let term = Self::Apply(*op, parts.iter().map(|part| part.with_item(text)).collect());
+                let constant = term.value(&|_| None).and_then(Result::ok).map(|value| Self::of_result(&value));
+                constant.unwrap_or(term)
+            }
+            item if *item == ITEM => text.clone(),
+            other => other.clone(),
+        }
+    }
+
     /// Visits the terms without parts in it.
     pub(super) fn leaves<'a>(&'a self, visit: &mut impl FnMut(&'a Self)) {
         match self {
@@ -180,7 +251,7 @@ impl Term {
         match self {
             Self::Unknown(unknown) => Self::Unknown(Unknown { dpu: unknown.dpu.map(rename), ..unknown.clone() }),
             Self::Apply(op, parts) => Self::Apply(*op, parts.iter().map(|part| part.renamed(rename)).collect()),
-            Self::Opaque(name, bound) => Self::Opaque(Rc::clone(name), bound.map(rename)),
+            Self::Opaque(name, bound, what) => Self::Opaque(Rc::clone(name), bound.map(rename), *what),
             constant => constant.clone(),
         }
     }

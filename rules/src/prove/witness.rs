@@ -1,24 +1,18 @@
 //! Finds a host for which formulas hold. Only one that the real evaluator confirms is returned, so the search may guess.
 
-use std::collections::{BTreeMap, BTreeSet};
-
-use serde_yaml::Value as Yaml;
-use types::ConfigVersion;
+use std::collections::BTreeMap;
 
 use super::{
+    doubt,
     logic::{Atom, Bit, Logic},
+    members::{fill_lists, is_of_filter, reasons_with_members},
     sketch::{Sketch, field},
     solver::Solver,
-    term::{DpuNumber, OWN_DPUS, Term, Unknown, What},
+    term::{DpuNumber, OWN_DPUS, Unknown, What},
+    values::{Given, Reason, choose, unknowns, unmet},
 };
 use crate::{
-    eval::env::Env,
-    ir::{
-        expr::{Owner, Record},
-        health::Reports,
-        operand::Operand,
-        snapshot::{FactType, Snapshot, Value, fact_dictionary},
-    },
+    ir::snapshot::{Snapshot, fact_dictionary},
     suite::NOW,
 };
 
@@ -45,39 +39,17 @@ pub(super) enum Found {
     Unsure,
 }
 
-/// A statement, and whether it has to hold.
-type Reason = (Bit, Atom);
-
-/// A value that an unknown is given.
-#[derive(Clone)]
-enum Given {
-    Bool(bool),
-    Int(i64),
-    Text(String),
-    Version(ConfigVersion),
-    Texts(Vec<String>),
+/// A host that is made for one solution.
+struct Attempt {
+    sketch: Sketch,
+    host: Snapshot,
+    /// The values from which its lists were filled.
+    filters: BTreeMap<Unknown, Given>,
 }
 
-impl Given {
-    fn operand(&self) -> Operand<'_> {
-        match self {
-            Self::Bool(value) => Operand::Bool(*value),
-            Self::Int(value) => Operand::Int(*value),
-            Self::Text(text) => Operand::Text(text.as_str().into()),
-            Self::Version(version) => Operand::Version(*version),
-            Self::Texts(texts) => Operand::Texts(texts),
-        }
-    }
-
-    fn yaml(&self) -> Yaml {
-        match self {
-            Self::Bool(value) => (*value).into(),
-            Self::Int(value) => (*value).into(),
-            Self::Text(text) => text.as_str().into(),
-            Self::Version(version) => version.to_string().into(),
-            Self::Texts(texts) => texts.clone().into(),
-        }
-    }
+/// Adds to formulas that the host is one that an example can show.
+fn of_example(logic: &Logic, bits: &[Bit]) -> Vec<Bit> {
+    [bits, &[!logic.has_dpu(OWN_DPUS), logic.atom(Atom::Leads)]].concat()
 }
 
 /// A host in `state` for which `bits` hold, and that `is_confirmed`.
@@ -88,26 +60,42 @@ pub(super) fn find(
     bits: &[Bit],
     is_confirmed: &impl Fn(&Snapshot) -> bool,
 ) -> Found {
-    let mut plain = [bits, &[!logic.has_dpu(OWN_DPUS), logic.atom(Atom::Leads)]].concat();
+    let mut plain = of_example(logic, bits);
     for tried in 0..TRIES {
         if !solver.may_hold(&plain) {
             let is_excluded = tried == 0 && !solver.may_hold_with_any_dpus(bits);
             return if is_excluded { Found::None } else { Found::Unsure };
         }
-        let reasons = solver.reasons(&plain);
-        let Some((sketch, host)) = sketch(logic, state, &reasons) else { break };
+        let reasons = reasons_with_members(logic, solver, &plain);
+        let Some(Attempt { sketch, host, filters }) = sketch(logic, state, &reasons) else { break };
         if is_confirmed(&host) {
             return Found::Host(sketch);
         }
-        let unmet: Vec<_> = unmet(&reasons, &host, &BTreeMap::new()).map(|(bit, _)| *bit).collect();
+        let open: Vec<_> = unmet(&reasons, &host, &filters).flat_map(|(_, atom)| unknowns(atom)).collect();
+        // A statement may be unmet only because of the others about its unknowns, so they are ruled out together.
+        let involved = reasons.iter().filter(|(_, atom)| unknowns(atom).iter().any(|unknown| open.contains(unknown)));
+        let unmet: Vec<_> = involved.map(|(bit, _)| *bit).collect();
         // If all are met, it is for something that no formula says; any other solution may do.
         plain.push(!logic.all(if unmet.is_empty() { reasons.iter().map(|(bit, _)| *bit).collect() } else { unmet }));
     }
     Found::Unsure
 }
 
+/// Says why [`find`] was unsure.
+pub(super) fn obstacle(logic: &Logic, solver: &mut Solver<'_>, state: &str, bits: &[Bit]) -> String {
+    let plain = of_example(logic, bits);
+    if !solver.may_hold(&plain) {
+        return "it needs more than two DPUs, or a DPU that is ahead of another".to_owned();
+    }
+    let reasons = reasons_with_members(logic, solver, &plain);
+    match sketch(logic, state, &reasons) {
+        Some(best) => doubt::cause(&reasons, &Vec::from_iter(unmet(&reasons, &best.host, &best.filters))),
+        None => "it needs a value that no test can give a host".to_owned(),
+    }
+}
+
 /// A host that meets as many reasons as can be found.
-fn sketch(logic: &Logic, state: &str, reasons: &[Reason]) -> Option<(Sketch, Snapshot)> {
+fn sketch(logic: &Logic, state: &str, reasons: &[Reason]) -> Option<Attempt> {
     let build = |sketch: &Sketch| logic.spend(STEPS_OF_HOST).then(|| sketch.host()).flatten();
     let holding = || reasons.iter().filter(|(bit, _)| !bit.is_negated()).map(|(_, atom)| atom);
     let dpus = (0..OWN_DPUS)
@@ -125,26 +113,30 @@ fn sketch(logic: &Logic, state: &str, reasons: &[Reason]) -> Option<(Sketch, Sna
         }
     }
     let mut host = build(&sketch)?;
+    let mut given = BTreeMap::new();
     // An unknown that gets a value can make others relevant.
     for _ in 0..3 {
-        let given = choose(reasons, &host);
-        if given.is_empty() {
+        if unmet(reasons, &host, &given).next().is_none() {
             break;
         }
+        choose(reasons, &host, &mut given);
+        fill_lists(logic, reasons, &host, &mut given);
         given
             .iter()
             .filter(|(unknown, _)| unknown.dpu.is_none_or(|dpu| dpu < dpus))
             .for_each(|(unknown, value)| sketch.give(unknown, value.yaml()));
         host = build(&sketch)?;
+        given.retain(|unknown, _| is_of_filter(unknown));
     }
-    let count = |host: &Snapshot| unmet(reasons, host, &BTreeMap::new()).count();
-    while count(&host) > 0 {
+    let count = |host: &Snapshot| unmet(reasons, host, &given).count();
+    let is_derived = |unknown: &Unknown| matches!(unknown.what, What::Fact(fact) if fact.0.derived);
+    while unmet(reasons, &host, &given).any(|(_, atom)| unknowns(atom).iter().any(is_derived)) {
         let moved =
             with_other_timestamps(&sketch, dpus, host.state.since).filter_map(|moved| Some((build(&moved)?, moved)));
         let Some(better) = moved.into_iter().find(|(moved, _)| count(moved) < count(&host)) else { break };
         (host, sketch) = better;
     }
-    Some((sketch, host))
+    Some(Attempt { sketch, host, filters: given })
 }
 
 fn with_other_timestamps(sketch: &Sketch, dpus: DpuNumber, since: u64) -> impl Iterator<Item = Sketch> {
@@ -162,143 +154,4 @@ fn with_other_timestamps(sketch: &Sketch, dpus: DpuNumber, since: u64) -> impl I
             moved
         })
     })
-}
-
-fn terms(atom: &Atom) -> Vec<Term> {
-    let mut leaves = Vec::new();
-    match atom {
-        Atom::True(term) | Atom::Fails(term) => term.leaves(&mut |leaf| leaves.push(leaf.clone())),
-        Atom::AtLeast(term, least) => {
-            leaves.push(Term::Int(*least));
-            term.leaves(&mut |leaf| leaves.push(leaf.clone()));
-        }
-        Atom::Is(term, text) => {
-            leaves.push(Term::Text(text.clone()));
-            term.leaves(&mut |leaf| leaves.push(leaf.clone()));
-        }
-        Atom::Known(unknown) => leaves.push(Term::Unknown(unknown.clone())),
-        _ => {}
-    }
-    leaves
-}
-
-/// For each unknown of a reason that the host does not meet, the value with which it meets most.
-fn choose(reasons: &[Reason], host: &Snapshot) -> BTreeMap<Unknown, Given> {
-    let (mut about, mut given) = (BTreeMap::<Unknown, Vec<Reason>>::new(), BTreeMap::new());
-    for reason in reasons {
-        for unknown in terms(&reason.1)
-            .into_iter()
-            .filter_map(|term| if let Term::Unknown(unknown) = term { Some(unknown) } else { None })
-        {
-            about.entry(unknown).or_default().push(reason.clone());
-        }
-    }
-    for (unknown, own) in &about {
-        let mut least = unmet(own, host, &given).count();
-        let mut best = None;
-        for value in if least == 0 { Vec::new() } else { values(unknown, own, host, &given) } {
-            given.insert(unknown.clone(), value.clone());
-            let count = unmet(own, host, &given).count();
-            if count < least {
-                (least, best) = (count, Some(value));
-            }
-        }
-        given.remove(unknown);
-        given.extend(best.map(|best| (unknown.clone(), best)));
-    }
-    given
-}
-
-/// The values that are worth trying: near the constants and the other unknowns of its reasons.
-fn values(unknown: &Unknown, reasons: &[Reason], host: &Snapshot, given: &BTreeMap<Unknown, Given>) -> Vec<Given> {
-    let near: Vec<Term> = reasons.iter().flat_map(|(_, atom)| terms(atom)).collect();
-    let operands = near.iter().filter_map(|term| term.value(&|unknown| value_of(unknown, host, given))?.ok());
-    let (mut numbers, mut texts) = (BTreeSet::from([0]), BTreeSet::new());
-    for operand in operands {
-        match operand {
-            Operand::Int(number) => drop(numbers.insert(number)),
-            Operand::Text(text) => drop(texts.insert(text.into_owned())),
-            _ => {}
-        }
-    }
-    match unknown.kind() {
-        FactType::Bool => vec![Given::Bool(false), Given::Bool(true)],
-        FactType::Word(words) => words.iter().map(|word| Given::Text((*word).to_owned())).collect(),
-        FactType::Version => {
-            ["V1-T1", "V2-T2"].into_iter().filter_map(|text| text.parse().ok()).map(Given::Version).collect()
-        }
-        FactType::Text => texts
-            .iter()
-            .cloned()
-            .chain(["", "other"].map(str::to_owned))
-            .chain(texts.iter().map(|text| format!("{text}1")))
-            .map(Given::Text)
-            .collect(),
-        FactType::Texts => {
-            let is_member = |(bit, atom): &&Reason| !bit.is_negated() && matches!(atom, Atom::True(_));
-            let members = reasons.iter().filter(is_member).flat_map(|(_, atom)| terms(atom));
-            let members: Vec<_> = members
-                .filter_map(|term| if let Term::Text(text) = term { Some(text.to_string()) } else { None })
-                .collect();
-            let lengths =
-                numbers.iter().filter_map(|number| usize::try_from(*number).ok()).filter(|length| *length < 64);
-            lengths
-                .map(|length| {
-                    Given::Texts(
-                        members.iter().cloned().chain((members.len()..length).map(|n| format!("other{n}"))).collect(),
-                    )
-                })
-                .collect()
-        }
-        kind @ (FactType::Int | FactType::Seconds | FactType::Age) => {
-            let sums = numbers.iter().flat_map(|one| {
-                numbers.iter().take(12).flat_map(|other| [one.saturating_add(*other), one.saturating_sub(*other)])
-            });
-            let mut all: Vec<i64> = sums.flat_map(|sum| [sum, sum.saturating_add(1), sum.saturating_sub(1)]).collect();
-            all.retain(|number| kind != FactType::Age || *number >= 0);
-            all.sort_by_key(|number| (*number < 0, number.unsigned_abs()));
-            all.dedup();
-            all.into_iter().map(Given::Int).collect()
-        }
-    }
-}
-
-/// The reasons about values that do not hold. One about an absent value does not count.
-fn unmet<'a>(
-    reasons: &'a [Reason],
-    host: &'a Snapshot,
-    given: &'a BTreeMap<Unknown, Given>,
-) -> impl Iterator<Item = &'a Reason> {
-    reasons.iter().filter(move |(bit, atom)| {
-        let of = |unknown: &Unknown| value_of(unknown, host, given);
-        let holds = match atom {
-            Atom::True(term) => term.value(&of).and_then(Result::ok).map(|value| value == true),
-            Atom::AtLeast(term, least) => term.value(&of).and_then(Result::ok).map(|value| value.int() >= *least),
-            Atom::Is(term, text) => term.value(&of).and_then(Result::ok).map(|value| value.text() == &**text),
-            Atom::Fails(term) => term.value(&of).map(|value| value.is_err()),
-            Atom::Known(unknown) => Some(of(unknown).is_some()),
-            _ => None,
-        };
-        holds == Some(bit.is_negated())
-    })
-}
-
-fn value_of<'a>(unknown: &Unknown, host: &'a Snapshot, given: &'a BTreeMap<Unknown, Given>) -> Option<Operand<'a>> {
-    static NO_REPORTS: Reports = Reports { reports: Vec::new() };
-    if let Some(given) = given.get(unknown) {
-        return Some(given.operand());
-    }
-    let dpu = unknown.dpu.map_or(Some(None), |dpu| host.dpus.get(usize::from(dpu)).map(Some))?;
-    let (env, owner) = dpu
-        .map_or((Env::new(host, &NO_REPORTS), Owner::Host), |dpu| (Env::of_dpu(host, dpu, &NO_REPORTS), Owner::Dpu(0)));
-    let value = match &unknown.what {
-        What::Fact(fact) => Some(fact.0.value(host, dpu)).filter(|value| *value != Value::Unknown)?.into(),
-        What::Counter(name) => env.record(owner, Record::Counter, name),
-        What::Note(name) => env.record(owner, Record::Note, name),
-        What::Status(name) => Operand::Text(env.action(owner, name).map_or("", |action| action.status.as_str()).into()),
-        What::Tries(name) => env.record(owner, Record::Tries, name),
-        What::Age(name) => env.record(owner, Record::Age, name),
-        What::Dpus => Operand::Absent,
-    };
-    (value != Operand::Absent).then_some(value)
 }

@@ -1,10 +1,14 @@
 //! What a pack can do to any host: invariants, and the consequences of an edit.
 #![allow(clippy::unwrap_used, clippy::panic, reason = "helpers of one test program")]
 
+mod causes;
+mod harms;
+mod lists;
 mod mutants;
-mod shipped;
+pub(crate) mod shipped;
+mod verdicts;
 
-use rules::{Comparison, RuleSet, Sameness, Verdict, Violation, compare};
+use rules::{Comparison, Harm, HarmProof, RuleSet, Sameness, Verdict, Violation, compare};
 
 use self::shipped::{files, impact, load};
 
@@ -22,10 +26,28 @@ fn with_any_state(rule: &str) -> RuleSet {
     edited("any_state.rhai", next, &format!("{rule}\n{next}"))
 }
 
-/// The violation of an invariant, whose host has to pass as a test of the pack.
-fn violation(rules: &RuleSet, never: &str) -> Violation {
-    let proof = rules.prove(impact).into_iter().find(|proof| proof.never.contains(never)).unwrap();
-    let Verdict::Violated(found) = proof.verdict else { panic!("{proof:?}") };
+fn proof_of(rules: &RuleSet, harm: Harm) -> HarmProof {
+    rules.prove_safety(impact, &[]).harms.into_iter().find(|proof| proof.harm == harm).unwrap()
+}
+
+fn assert_is_safe(rules: &RuleSet, exempt_rules: &[String]) {
+    let safety = rules.prove_safety(impact, exempt_rules);
+    assert!(!safety.invariants.is_empty());
+    for proof in safety.invariants {
+        assert_eq!(proof.verdict, Verdict::Proved, "{}", proof.never);
+    }
+    let mut found = Vec::new();
+    for proof in safety.harms {
+        found.extend(proof.sites.iter().map(|site| format!("{} by {:?}", site.key, site.violation.way)));
+        found.extend(proof.doubts);
+    }
+    assert!(found.is_empty(), "{}", found.join("\n"));
+}
+
+/// The nearest way to a harm, whose host has to pass as a test of the pack.
+fn violation(rules: &RuleSet, harm: Harm) -> Violation {
+    let proof = proof_of(rules, harm);
+    let found = proof.sites.first().unwrap_or_else(|| panic!("{proof:?}")).violation.clone();
     assert_passes(rules, &found.test);
     found
 }
@@ -41,9 +63,7 @@ fn from_shipped(new: &RuleSet) -> Comparison {
 
 #[test]
 fn the_shipped_invariants_are_proved() {
-    let proofs = load(&files()).unwrap().prove(impact);
-    assert!(proofs.len() >= 10);
-    assert_eq!(Vec::from_iter(proofs.iter().filter(|proof| proof.verdict != Verdict::Proved)), [&proofs[0]; 0]);
+    assert_is_safe(&load(&files()).unwrap(), &[]);
 }
 
 #[test]
@@ -52,7 +72,7 @@ fn a_drain_by_label_ends_an_instance_unasked() {
         r#"any_state("drain").within("Assigned/Ready")
             .go("Assigned/SwitchToAdminNetwork").when(|h| "drain=yes" in h.host.labels);"#,
     );
-    let found = violation(&rules, "release nobody has requested");
+    let found = violation(&rules, Harm::EndsInstance);
     assert_eq!(found.what, "do network.use_admin in Assigned/SwitchToAdminNetwork");
     assert!(found.way.ends_with(&["Assigned/Ready".into(), "Assigned/SwitchToAdminNetwork".into()]), "{:?}", found.way);
 }
@@ -63,7 +83,7 @@ fn a_cleaning_by_label_leads_from_a_tenant_to_an_erase() {
         r#"any_state("clean").except("WaitingForCleanup")
             .go("WaitingForCleanup/Init").when(|h| "clean=yes" in h.host.labels);"#,
     );
-    let found = violation(&rules, "disks are erased");
+    let found = violation(&rules, Harm::DestroysData);
     assert!(found.way.iter().any(|state| state.starts_with("Assigned/")), "{:?}", found.way);
     assert!(found.what.contains("in WaitingForCleanup/"), "{}", found.what);
 }
@@ -76,7 +96,7 @@ fn a_restart_on_saturdays_is_found_unless_it_spares_tenants() {
                 .when(|h| h.site.weekday == "saturday" && h.site.local_time >= hours(2) && h.site.local_time < hours(3){more});"#
         ))
     };
-    let found = violation(&weekly(""), "interrupted unasked");
+    let found = violation(&weekly(""), Harm::InterruptsTenant);
     assert_eq!(
         (found.what.as_str(), &*found.by.file),
         ("do redfish.force_restart in Assigned/Ready", "any_state.rhai")
@@ -84,7 +104,7 @@ fn a_restart_on_saturdays_is_found_unless_it_spares_tenants() {
     assert!(found.test.contains("saturday"), "{}", found.test);
 
     let careful = weekly(" && !h.instance.present");
-    assert!(careful.prove(impact).iter().all(|proof| proof.verdict == Verdict::Proved));
+    assert_is_safe(&careful, &[]);
     let gravest = from_shipped(&careful).consequences.remove(0);
     assert_eq!(
         (gravest.what.as_str(), gravest.tenants),
@@ -96,7 +116,7 @@ fn a_restart_on_saturdays_is_found_unless_it_spares_tenants() {
 fn an_edit_of_boots_is_a_violation_and_a_consequence_for_tenants() {
     let first = "boots(\"installer\"";
     let rules = edited("boot.rhai", first, &format!("boots(\"discovery\", |h| \"a=b\" in h.host.labels);\n{first}"));
-    assert_eq!(violation(&rules, "boots the discovery image").what, "boot discovery in Assigned/Ready");
+    assert_eq!(violation(&rules, Harm::ReplacesSystem).what, "boot discovery in Assigned/Ready");
     let gravest = from_shipped(&rules).consequences.remove(0);
     assert_eq!((gravest.what.as_str(), gravest.tenants, gravest.confirmed), ("can now boot discovery", true, true));
 }
@@ -130,16 +150,15 @@ fn arithmetic_is_never_called_proved() {
         r#"any_state("odd").wait("Restarting").does("redfish.force_restart")
             .when(|h| h.host.associated_dpus * h.host.associated_dpus == 7921 + h.dpus.len());"#,
     );
-    let proof = rules.prove(impact).into_iter().find(|proof| proof.never.contains("interrupted unasked")).unwrap();
-    assert_ne!(proof.verdict, Verdict::Proved);
+    assert!(!proof_of(&rules, Harm::InterruptsTenant).is_proved());
 }
 
 #[test]
 fn an_invariant_that_a_function_has_emptied_is_named_and_not_proved() {
-    let (was, is) = ("!h.instance.deletion_requested && !h.host.use_admin_network\n}", "!h.instance.present\n}");
-    let rules = edited("never_to_tenants.rhai", was, is);
-    let proof = rules.prove(impact).into_iter().find(|proof| proof.never.contains("disks are erased")).unwrap();
+    let was = "h.dpus.len() >= h.host.associated_dpus &&";
+    let rules = edited("never_unchecked.rhai", was, "h.host.associated_dpus != 0 ||");
+    let proof = rules.prove(impact).into_iter().find(|proof| proof.never.contains("Addresses are released")).unwrap();
     assert!(matches!(&proof.verdict, Verdict::Undecided { why } if why.contains("forbids nothing")), "{proof:?}");
     let changes = rules::diff(&load(&files()).unwrap(), &rules);
-    assert_eq!(changes[0].what, "invariant \"A tenant's disks are erased\"");
+    assert!(changes.iter().any(|change| change.what == format!("invariant \"{}\"", proof.never)), "{changes:?}");
 }

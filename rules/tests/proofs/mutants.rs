@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use fastrand::Rng;
-use rules::{Action, Decision, FailureChange, RuleSet, Sameness, Snapshot, Verdict, compare};
+use rules::{Action, Decision, FailureChange, RuleSet, Safety, Sameness, Snapshot, Verdict, compare};
 
 use super::shipped::{Files, directory, files, impact, load};
 
@@ -154,10 +154,14 @@ fn no_mutant_is_called_proved_or_equivalent_against_the_evaluator() {
     for seed in 0..count {
         let rng = &mut Rng::with_seed(seed);
         let (rules, place) = mutant(&files, rng);
-        let (proofs, sameness) = (rules.prove(impact), compare(&shipped, &rules, impact).verdict);
+        let Safety { invariants: proofs, harms, .. } = rules.prove_safety(impact, &[]);
+        let sameness = compare(&shipped, &rules, impact).verdict;
         if let Some(broken) = (0..20).find_map(|_| walk(&rules, &hosts, rng)) {
-            let proof = proofs.iter().find(|proof| proof.never.contains(broken)).unwrap();
-            assert_ne!(proof.verdict, Verdict::Proved, "{place}: {broken}");
+            let is_proved = match harms.iter().find(|proof| proof.harm.never().contains(broken)) {
+                Some(proof) => proof.is_proved(),
+                None => proofs.iter().find(|proof| proof.never.contains(broken)).unwrap().verdict == Verdict::Proved,
+            };
+            assert!(!is_proved, "{place}: {broken}");
             *answers.entry("of these, violated in a walk too").or_default() += 1;
         }
         if sameness == Sameness::Equivalent {
@@ -169,6 +173,8 @@ fn no_mutant_is_called_proved_or_equivalent_against_the_evaluator() {
         let has = |is: fn(&Verdict) -> bool| proofs.iter().any(|proof| is(&proof.verdict));
         let answer = match sameness {
             _ if has(|verdict| matches!(verdict, Verdict::Violated(_))) => "violated",
+            _ if harms.iter().any(|proof| !proof.sites.is_empty()) => "violated",
+            _ if harms.iter().any(|proof| !proof.is_proved()) => "undecided",
             _ if has(|verdict| matches!(verdict, Verdict::Undecided { .. })) => "undecided",
             Sameness::Equivalent => "equivalent",
             Sameness::Different => "different",

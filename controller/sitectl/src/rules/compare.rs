@@ -47,7 +47,7 @@ impl Diff {
         format.answer(&diff(&old, &new), |changes| {
             let consequences = || app::consequences_in_words(&old, &new, &app::compare_packs(&old, &new));
             let text = text(&old, &new, changes);
-            if changes.is_empty() { text } else { format!("{text}\n\n{}", for_any_host(&consequences())) }
+            if changes.is_empty() { text } else { format!("{}\n\n{text}", for_any_host(&consequences())) }
         })
     }
 }

@@ -26,7 +26,7 @@ fn write_pack(dir: &Path, name: &str, old: &str, new: &str) {
     fs::write(dir.join(name).join("a.rhai"), PACK.replace(old, new)).unwrap();
 }
 
-async fn sitectl(dir: &Path, daemon: &Daemon, line: &str, code: i32) -> String {
+pub(super) async fn sitectl(dir: &Path, daemon: &Daemon, line: &str, code: i32) -> String {
     let mut command = Command::new(env!("CARGO_BIN_EXE_sitectl"));
     command.current_dir(dir).env("SITECTL_CONTROLLER", daemon.url()).args(line.split(' '));
     let output = tokio::task::spawn_blocking(move || command.output().unwrap()).await.unwrap();
@@ -107,7 +107,7 @@ async fn a_rewording_needs_no_consent_and_a_host_becomes_a_case() {
     let (reworded, same) = ("reworded: \"Free\" instead of \"Idle\"", "equivalent: every host is treated as before");
     assert_eq!(
         run("rules diff worded", 0).await,
-        format!("~ state Ready\n    {reworded}\n\nFor any host:\n  {same}\n")
+        format!("For any host:\n  {same}\n\n~ state Ready\n    {reworded}\n")
     );
     let text = run("rules apply worded", 0).await;
     let expected =
