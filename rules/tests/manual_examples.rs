@@ -3,56 +3,78 @@
 
 use std::{fs, path::Path};
 
-use rules::{LoadOptions, fact_dictionary, load_files, load_pack};
+use rules::{Verdict, fact_dictionary, load_pack};
+
+use crate::proofs::shipped::{Files, files, impact, load};
 
 fn manual() -> String {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
     ["docs/rule-language.md", "docs/rule-tests.md"].map(|page| fs::read_to_string(root.join(page)).unwrap()).concat()
 }
 
-/// Blocks of code in one language.
-fn blocks(language: &str) -> Vec<String> {
+/// Returns the blocks of code in one language.
+fn blocks(text: &str, language: &str) -> Vec<String> {
     let opening = format!("```{language}\n");
-    manual().split(opening.as_str()).skip(1).map(|rest| rest.split("```").next().unwrap().to_owned()).collect()
+    text.split(opening.as_str()).skip(1).map(|rest| rest.split("```").next().unwrap().to_owned()).collect()
+}
+
+/// Returns the rhai examples of the READMEs and of all pages, each once, with a name for its file.
+fn rhai_examples() -> Files {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
+    let mut pages = vec![root.join("README.md"), root.join("rules/README.md")];
+    for folder in ["docs", "docs/reference"] {
+        pages.extend(fs::read_dir(root.join(folder)).unwrap().map(|entry| entry.unwrap().path()));
+    }
+    pages.retain(|page| page.extension().is_some_and(|extension| extension == "md"));
+    pages.sort();
+    let mut examples = Files::new();
+    for page in pages {
+        for example in blocks(&fs::read_to_string(&page).unwrap(), "rhai") {
+            if examples.iter().all(|(_, known)| *known != example) {
+                // The name sorts first, so that no shipped line hides the example.
+                let name = format!("a_{}_{}.rhai", page.file_stem().unwrap().display(), examples.len());
+                examples.push((name, example));
+            }
+        }
+    }
+    examples
 }
 
 fn pack() -> rules::RuleSet {
     load_pack(&Path::new(env!("CARGO_MANIFEST_DIR")).join("managed_host")).unwrap_or_else(|faults| panic!("{faults}"))
 }
 
-/// The shipped pack's files without these states.
-fn without(states: &[&str]) -> Vec<(String, String)> {
-    let cut = |text: &str| {
-        let mut text = text.to_owned();
-        for state in states {
-            if let Some(from) = text.find(state) {
-                let to = from + text[from..].find(";\n").unwrap() + 2;
-                text.replace_range(from..to, "");
-            }
-        }
-        text
-    };
-    pack().sources().iter().map(|(name, text)| (name.to_string(), cut(text))).collect()
+fn shipped_with(examples: &[(String, String)]) -> rules::RuleSet {
+    load(&[&files(), examples].concat()).unwrap_or_else(|faults| panic!("{faults}"))
 }
 
 #[test]
-fn its_states_fit_into_the_shipped_pack() {
-    let examples = blocks("rhai");
-    assert!(examples.len() >= 2);
-    for example in examples.iter().map(String::as_str) {
-        assert_eq!(rules::format(example), example);
-        let states: Vec<&str> = example.lines().filter(|line| line.contains("state(\"")).collect();
-        let mut files = without(&states);
-        files.push(("example.rhai".to_owned(), example.to_owned()));
-        if let Err(faults) = load_files(files, &LoadOptions::default()) {
-            panic!("{example}\n{faults}");
-        }
+fn each_example_can_be_pasted_into_the_shipped_pack() {
+    let examples = rhai_examples();
+    assert!(examples.len() >= 7);
+    for (name, text) in &examples {
+        assert_eq!(rules::format(text), *text);
+        shipped_with(&[(name.clone(), text.clone())]);
+    }
+    // A proof costs far more than loading, so examples share one. An invariant need not hold for other pages' rules.
+    let (invariants, others): (Files, Files) = examples.into_iter().partition(|(_, text)| text.contains("never("));
+    assert_proved(&invariants);
+    assert_proved(&others);
+}
+
+fn assert_proved(examples: &Files) {
+    let safety = shipped_with(examples).prove_safety(impact, &[]);
+    for proof in safety.invariants {
+        assert_eq!(proof.verdict, Verdict::Proved, "{}", proof.at);
+    }
+    for proof in safety.harms {
+        assert!(proof.is_proved(), "{:?} {:?}", proof.sites.first(), proof.doubts.first());
     }
 }
 
 #[test]
 fn its_tests_pass() {
-    let examples = blocks("yaml");
+    let examples = blocks(&manual(), "yaml");
     assert!(!examples.is_empty());
     for example in examples.iter().map(String::as_str) {
         let result = pack().run_tests([("example.yaml", example)]);

@@ -38,8 +38,21 @@ impl Site {
         network: Option<Arc<SiteNetwork>>,
         settings: RuleSettings,
     ) -> Result<Self, RulePackError> {
+        Self::open_exempting(store, network, settings, Vec::new()).await
+    }
+
+    /// Is like [`Self::open`], and has the proofs of packs allow `exempt_rules` to interrupt tenants.
+    ///
+    /// # Errors
+    /// If there are no usable rules.
+    pub async fn open_exempting(
+        store: Store,
+        network: Option<Arc<SiteNetwork>>,
+        settings: RuleSettings,
+        exempt_rules: Vec<String>,
+    ) -> Result<Self, RulePackError> {
         let dirty = DirtyHosts::default();
-        let packs = Arc::new(RulePacks::open(store.clone(), dirty.clone(), settings).await?);
+        let packs = Arc::new(RulePacks::open_exempting(store.clone(), dirty.clone(), settings, exempt_rules).await?);
         Ok(Self::new(store, network, packs, dirty))
     }
 

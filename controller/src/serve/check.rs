@@ -2,13 +2,16 @@
 
 use std::{fs, io, net::SocketAddr, path::Path};
 
-use app::{RulePacks, rule_packs::turn_unset_switches_off};
+use app::{
+    RulePacks,
+    rule_packs::{Baseline, prove_for_start, turn_unset_switches_off},
+};
 use fleet::{Config, config::without_passwords};
 use rustix::fs::{Access, access};
 use store::{Inspected, LeaderLease, Replica, Store};
 
 use super::{
-    boot_service, check_logins,
+    boot_service, check_logins, check_rule_settings,
     checked::Checked,
     error::ServeError,
     first_release, fit, identities, inputs, management_dhcp, missing_services,
@@ -88,6 +91,7 @@ pub(super) async fn check_with(
     let kept = is_from_first_release.then(|| first_release::keep_defaults(&mut config.clone())).flatten();
     found.extend(kept.map(|warning| ("bmc", Checked::Warning(warning.to_owned()))));
     let active = inspected.and_then(|inspected| inspected.active_pack);
+    let baseline = if active.is_some() { Baseline::Itself } else { Baseline::FirstStart };
     let rules = RulePacks::check(active, &inputs::rule_settings(config)).map_err(ServeError::Rules);
     let rules = keep(&mut found, "rules", rules, |(rules, _)| format!("{:.12} loads", rules.hash()));
     let Some((rules, warnings)) = rules else {
@@ -95,6 +99,11 @@ pub(super) async fn check_with(
         return found;
     };
     found.extend(warnings.into_iter().map(|warning| ("rules", Checked::Warning(warning))));
+    match prove_for_start(&rules, baseline, config.rules.as_deref(), &config.interlocks.exempt_rules) {
+        Ok(unproved) => found.extend(unproved.iter().map(|warning| ("rules", Checked::Warning(warning.to_string())))),
+        Err(refusal) => found.push(("rules", Checked::Wrong(refusal.into()))),
+    }
+    found.extend(check_rule_settings::failing_guards(config, &rules).map(|fault| (check_rule_settings::PART, fault)));
     let mut switches = config.site.clone();
     file.flatten().inspect(|file| file.describe_to(&mut switches));
     let turned_off = is_from_first_release.then(|| turn_unset_switches_off(&mut switches)).flatten();
@@ -114,7 +123,9 @@ pub(super) async fn check_with(
         }
     };
     let rehearsed = keep(&mut found, "hosts", rehearsed, |_| "they fit the rules and each other".to_owned());
-    let rehearsal::Rehearsed { warnings, network } = rehearsed.unwrap_or_default();
+    let rehearsal::Rehearsed { warnings, network, refused_rules, rule_settings } = rehearsed.unwrap_or_default();
+    found.extend(refused_rules.map(|warning| ("rules", Checked::Warning(warning))));
+    found.extend(rule_settings.map(|preview| (check_rule_settings::PART, preview)));
     found.extend(warnings.into_iter().map(|warning| ("hosts", Checked::Warning(warning))));
     found.extend(network.into_iter().map(|checked| ("network", checked)));
     found

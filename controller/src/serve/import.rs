@@ -41,7 +41,9 @@ pub(super) async fn load_site(
     file: Option<&SiteInput>,
     has_its_hosts: bool,
 ) -> Result<Site, ServeError> {
-    load_and_correct(store, config, file, has_its_hosts).await.map(|loaded| loaded.site)
+    let Loaded { site, .. } = load_and_correct(store, config, file, has_its_hosts).await?;
+    site.packs().note_settings().await?;
+    Ok(site)
 }
 
 /// A site with what its site file has done to it.
@@ -76,7 +78,8 @@ pub(super) async fn load_and_correct(
     let fabric = file.and_then(|file| file.infiniband.clone());
     check_partitions(store, fabric.as_ref()).await?;
     (settings.switches.fabric_agent, settings.switches.fabric) = (fabric.is_some(), fabric.map(Arc::new));
-    let site = Site::open(store.clone(), network.cloned().map(Arc::new), settings).await?;
+    let exempt_rules = config.interlocks.exempt_rules.clone();
+    let site = Site::open_exempting(store.clone(), network.cloned().map(Arc::new), settings, exempt_rules).await?;
     let site = site.with_rollouts(config.rollout, Some(inspector::of(config)));
     let mut notes = match network {
         Some(network) => describe(Box::pin(site.rollouts().start_with(network)).await?),

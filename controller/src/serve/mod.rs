@@ -4,6 +4,7 @@ mod boot_routes;
 mod boot_service;
 mod check;
 mod check_logins;
+mod check_rule_settings;
 mod checked;
 mod development;
 mod drivers;

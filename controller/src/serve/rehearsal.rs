@@ -9,6 +9,7 @@ use store::{DirtyHosts, Store};
 use tracing::{instrument::WithSubscriber as _, subscriber::NoSubscriber};
 
 use super::{
+    check_rule_settings,
     checked::Checked,
     error::ServeError,
     import::{Loaded, import_site_file, in_words, load_and_correct},
@@ -24,6 +25,10 @@ pub(super) struct Rehearsed {
     pub(super) warnings: Vec<String>,
     /// The plan of an edited `network`, and the like.
     pub(super) network: Vec<Checked>,
+    /// Why the start would not activate the pack in the configured directory.
+    pub(super) refused_rules: Option<String>,
+    /// What the settings that rules read would change.
+    pub(super) rule_settings: Option<Checked>,
 }
 
 /// Migrates a copy of the database, and gives it the rules and the site file. Returns what there is to say.
@@ -65,7 +70,11 @@ async fn start(store: &Store, config: &Config, file: Option<&SiteInput>) -> Resu
         let (count, first) = (names.len(), names[..names.len().min(MAX_NAMES)].join(", "));
         warnings.push(format!("deleted hosts stay deleted, although the site file has {count} of them: {first}"));
     }
-    Ok(Rehearsed { warnings, network })
+    let refusal = site.packs().rules().offers().refusal;
+    let refused_rules =
+        refusal.map(|why| format!("the next start keeps the active rules, and refuses the directory's: {why}"));
+    let rule_settings = Some(check_rule_settings::describe(site.packs().preview_settings().await?));
+    Ok(Rehearsed { warnings, network, refused_rules, rule_settings })
 }
 
 /// Imports the site file into an empty site.

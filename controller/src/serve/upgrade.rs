@@ -8,6 +8,7 @@ use tracing::warn;
 
 use super::{
     check::{before_writing, check_with},
+    check_rule_settings,
     checked::Checked,
     error::ServeError,
     inputs::read_site_file,
@@ -64,6 +65,7 @@ async fn check(config: &Config, file: Option<&SiteInput>) -> Result<(), ServeErr
         // The start has checked the clients already, and goes on with an expired certificate.
         if let Checked::Wrong(error) = checked
             && part != "clients"
+            && part != check_rule_settings::PART
         {
             warn!("the database is not migrated, and its release can still use it; `check-config` names all faults");
             return Err(error);

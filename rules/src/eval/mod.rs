@@ -11,6 +11,8 @@ pub(crate) mod explain;
 pub(crate) mod health;
 pub(crate) mod prepared;
 pub(crate) mod reported;
+mod settings;
+mod tenancy;
 pub(crate) mod time;
 pub(crate) mod track;
 pub(crate) mod unknown;

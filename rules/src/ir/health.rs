@@ -8,13 +8,13 @@ use crate::ir::{
 };
 
 /// The reports that a pack declares.
-#[derive(Debug, Default, PartialEq)]
+#[derive(Debug, Clone, Default, PartialEq)]
 pub(crate) struct Reports {
     pub(crate) reports: Vec<Report>,
 }
 
 /// A report that rules can read, composed of stored reports.
-#[derive(Debug, PartialEq)]
+#[derive(Debug, Clone, PartialEq)]
 pub(crate) struct Report {
     pub(crate) name: String,
     pub(crate) of_dpu: bool,
@@ -22,7 +22,7 @@ pub(crate) struct Report {
 }
 
 /// One part of a report.
-#[derive(Debug, PartialEq)]
+#[derive(Debug, Clone, PartialEq)]
 pub(crate) struct Part {
     pub(crate) source: Source,
     /// If it is present, it replaces all other parts.
@@ -38,7 +38,7 @@ pub(crate) struct Part {
 }
 
 /// Where a part comes from.
-#[derive(Debug, PartialEq)]
+#[derive(Debug, Clone, PartialEq)]
 pub(crate) enum Source {
     Stored(StoredSource),
     /// A report of DPUs, once for each DPU.

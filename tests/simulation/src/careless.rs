@@ -170,6 +170,7 @@ impl Site {
             (0..self.rng.u32(..3)).for_each(|_| edited.slip(&mut self.rng));
         }
         edited.mistakes.iter().for_each(|mistake| self.say(&format!("an operator writes: {mistake}"), ""));
+        self.record_as_run_before(&edited.files).await;
         self.apply_edited(&edited.files).await
     }
 

@@ -1,7 +1,10 @@
 //! An operator activates an edited pack, and takes it back.
 
 use anyhow::{Result, bail, ensure};
-use controller::store::PackFile;
+use controller::{
+    Timestamp,
+    store::{PackFile, StoreError, StoredPack},
+};
 use proto::site::{ApplyRulesRequest, ApplyRulesResponse, RollbackRulesRequest, RuleFile, site_server::Site as _};
 use tonic::{Request, Response, Status};
 
@@ -12,6 +15,28 @@ const OUT_OF_REAL_TIME: &str = "loading and testing the pack did not end within"
 const ATTEMPTS: u32 = 10;
 
 impl Site {
+    /// Records that the site has run a pack before its active one, as a release without today's proofs has allowed. The
+    /// site then accepts it although it is harmful, so that the interlocks are tried.
+    pub(crate) async fn record_as_run_before(&self, files: &[PackFile]) {
+        let texts = files.iter().map(|file| (file.path.clone(), file.text.clone()));
+        let Ok(rules) = rules::load_files(texts, &rules::LoadOptions::default()) else { return };
+        let recording = async {
+            let now = Timestamp::now();
+            let mut tx = self.controller.store.write().await?;
+            let active = tx.pack_uses(1).await?.pop();
+            tx.put_pack(&StoredPack { hash: rules.hash().to_owned(), files: files.to_vec(), stored_at: now }).await?;
+            tx.use_pack(rules.hash(), now).await?;
+            if let Some(active) = active {
+                tx.use_pack(&active.hash, now).await?;
+            }
+            tx.commit().await?;
+            Ok::<(), StoreError>(())
+        };
+        if let Err(error) = self.watch(recording).await {
+            self.say("the pack's past is not recorded", &error.to_string());
+        }
+    }
+
     /// Activates a pack, however many decisions it changes. Returns false if the site refuses it.
     pub(crate) async fn apply_edited(&mut self, files: &[PackFile]) -> Result<bool> {
         let files = files.iter().map(|file| RuleFile { path: file.path.clone(), text: file.text.clone() }).collect();

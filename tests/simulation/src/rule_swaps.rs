@@ -16,9 +16,20 @@ impl Site {
 
     /// Applies rules with a mistake that the simulation has to find.
     pub(crate) async fn drop_first_wipe(&self) -> Result<()> {
-        let request = Request::new(Pack::without_first_wipe()?.request());
+        let pack = Pack::without_first_wipe()?;
+        self.record_as_run_before(&pack.files).await;
+        let request = Request::new(pack.request());
         let answer = self.watch(self.controller.operators.apply_rules(request)).await?.into_inner();
         ensure!(answer.applied, "the rules without a first wipe are refused: {answer:?}");
+        // The controller offers no new host under any rules, so it has to forget which hosts are new.
+        let forgetting = async {
+            let mut tx = self.controller.store.write().await?;
+            for host in self.hosts.iter().filter(|host| host.is_new) {
+                tx.remove_finding(&host.id, rules::Host::is_new).await?;
+            }
+            tx.commit().await
+        };
+        self.watch(forgetting).await?;
         Ok(())
     }
 

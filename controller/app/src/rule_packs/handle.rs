@@ -8,6 +8,9 @@ use tokio::sync::OwnedMutexGuard;
 
 use super::active_rules::ActiveRules;
 
+/// So many activations are read to tell whether a pack has been active.
+pub(super) const KNOWN_USES: u32 = 1_000;
+
 /// The site's rule packs. Clones share them.
 #[derive(Clone)]
 pub struct RulePacks {
@@ -15,6 +18,8 @@ pub struct RulePacks {
     pub(super) rules: Arc<ActiveRules>,
     pub(super) dirty: DirtyHosts,
     pub(super) settings: RuleSettings,
+    /// The rules that the settings allow to interrupt tenants.
+    pub(super) exempt_rules: Vec<String>,
     /// One change at a time.
     pub(super) permit: Arc<tokio::sync::Mutex<LastCommit>>,
 }

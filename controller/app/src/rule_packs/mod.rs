@@ -2,14 +2,17 @@
 //! stored by content hash.
 //!
 //! A pack is refused, and the active rules stay, if it has errors, if its own tests fail, if it names actions that the
-//! controller lacks, if hosts are in states that it lacks, or if it would decide too many hosts, or too many
-//! tenants' hosts, differently without `force`.
+//! controller lacks, if it newly violates an invariant or an interlock's condition, if hosts are in states that it
+//! lacks, or if it would decide too many hosts, or too many tenants' hosts, differently without `force`.
 
 mod active_rules;
+mod admission;
 mod availability;
+mod baseline;
 mod canary;
 mod canary_watch;
 mod choice;
+mod consequences;
 mod decision_log;
 mod decision_writer;
 mod difference;
@@ -24,8 +27,10 @@ mod past_packs;
 mod proofs;
 mod proposal;
 mod queries;
+mod recent_proofs;
 mod replay;
 mod running_canary;
+mod settings_preview;
 mod shadow;
 mod share;
 mod shipped;
@@ -52,8 +57,10 @@ use self::{
 
 pub use active_rules::{ActiveRules, Offers};
 pub use availability::{Availability, Blocker, unallocatable};
+pub use baseline::Baseline;
 pub(crate) use canary::CanaryError;
 pub use canary_watch::CanaryWatch;
+pub use consequences::consequences_in_words;
 pub use decision_log::DecisionLog;
 pub(crate) use decision_writer::DecisionWriter;
 pub use difference::{Aspect, Changed, Reworded};
@@ -63,15 +70,16 @@ pub use first_release::turn_unset_switches_off;
 pub use handle::{RulePacks, RuleSettings};
 pub use last_offer::LastOffer;
 pub use merge::{FileMerge, MergeOutcome};
-pub use proofs::{Proofs, compare_packs, consequences_in_words};
+pub use proofs::{NO_LONGER_PROVED, Proofs, compare_packs};
 pub use proposal::{Proposal, Verdict};
 pub(crate) use queries::without_timer;
 pub use queries::{Judge, RuleQueries, undeclared};
 pub(crate) use replay::ReplayError;
 pub use replay::Replayed;
 pub use running_canary::{CanaryHost, CanaryProgress};
+pub use settings_preview::{SettingsPreview, failing_settings};
 pub use shipped::{ShippedPack, missing_corrections};
-pub use start::RulePackError;
+pub use start::{RulePackError, prove_for_start};
 pub(crate) use touched::POLL_TIMEOUT;
 
 impl RulePacks {
@@ -202,11 +210,15 @@ impl RulePacks {
         if let Some(canary) = self.rules.choice().canary.as_ref().filter(|canary| canary.is_running()) {
             return refuse(Verdict::default(), CanaryError::Running(canary.stored.hash.clone()).to_string());
         }
-        let (rules, mut doubts) = match examine(&proposal.files, &self.settings.options).await {
-            Ok((rules, doubts)) => (Arc::new(rules), doubts),
+        let rules = match examine(&proposal.files, &self.settings.options).await {
+            Ok(rules) => Arc::new(rules),
             Err(RejectedPack { why, faults }) => return refuse(Verdict { faults, ..Verdict::default() }, why),
         };
         let active = self.rules.current();
+        let mut doubts = match self.admit(proposal, &rules).await? {
+            Ok(warnings) => warnings,
+            Err(RejectedPack { why, faults }) => return refuse(Verdict { faults, ..Verdict::default() }, why),
+        };
         // A purpose that the active pack lacks too says nothing about this change.
         let missing_before = active.missing_purposes();
         doubts.retain(|doubt| !missing_before.contains(doubt));

@@ -2,14 +2,16 @@
 
 use std::{sync::Arc, thread, time::Duration};
 
-use rules::{Diagnostic, LoadOptions, RuleSet};
+use rules::{LoadOptions, RuleSet};
 use store::PackFile;
 use tokio::{sync::oneshot, time::timeout};
 
 use super::{
+    baseline::Baseline,
+    consequences::consequences_in_words,
     draw::draw_faults,
     files::{compile, failing_tests},
-    proofs::{Proofs, compare_packs, consequences_in_words},
+    proofs::{Proofs, compare_packs},
 };
 
 /// Time limit for reading a pack, and for loading and testing it. The thread may continue, but ends because the size of
@@ -64,32 +66,50 @@ pub(super) async fn foresee(active: Arc<RuleSet>, new: Arc<RuleSet>) -> Vec<Stri
     told.unwrap_or_else(|why| vec![format!("{why}: run `sitectl rules diff DIR`")])
 }
 
-/// Decides a pack's invariants with the site's times and limits. Returns the warnings.
-pub(super) fn prove(rules: &RuleSet) -> Result<Vec<Diagnostic>, RejectedPack> {
-    let proofs = Proofs::unless_shipped(rules);
-    proofs.check(rules).map_err(|violated| RejectedPack {
-        why: format!("the pack violates {} of its invariants", violated.diagnostics.len()),
-        faults: draw_faults(&violated, false),
-    })?;
-    Ok(proofs.warnings())
+/// Proves a pack with the site's times and limits, compared with `active`. Without that, no violation counts as new.
+pub(super) async fn prove(
+    rules: &Arc<RuleSet>,
+    active: Option<Arc<RuleSet>>,
+    exempt_rules: &[String],
+) -> Result<Proofs, RejectedPack> {
+    let rules = Arc::clone(rules);
+    let exempt_rules = exempt_rules.to_vec();
+    examine_apart(move || {
+        let baseline = active.as_deref().map_or(Baseline::Itself, Baseline::Pack);
+        let proofs = Proofs::against(&rules, baseline, &exempt_rules);
+        proofs.check(&rules).map_err(|violated| RejectedPack {
+            why: format!(
+                "the pack violates {} of its invariants and the interlocks' conditions",
+                violated.diagnostics.len()
+            ),
+            faults: draw_faults(&violated, false),
+        })?;
+        Ok(proofs)
+    })
+    .await
 }
 
-/// Loads a pack, runs its own tests, and decides its invariants. Returns it with its warnings.
-pub(super) async fn examine(
-    files: &[PackFile],
-    options: &LoadOptions,
-) -> Result<(RuleSet, Vec<Diagnostic>), RejectedPack> {
-    let (files, options) = (files.to_vec(), options.clone());
-    let examined = offload("loading and testing the pack", move || {
+/// Loads a pack, and runs its own tests.
+pub(super) async fn examine(files: &[PackFile], options: &LoadOptions) -> Result<RuleSet, RejectedPack> {
+    let files = files.to_vec();
+    let options = options.clone();
+    examine_apart(move || {
         let rules = compile(&files, &options).map_err(|faults| {
             let why = format!("the pack has {} fault{}", faults.len(), if faults.len() == 1 { "" } else { "s" });
             RejectedPack { why, faults }
         })?;
         let failing = failing_tests(&files).unwrap_or_else(|faults| faults);
         if failing.is_empty() {
-            return prove(&rules).map(|warnings| (rules, warnings));
+            return Ok(rules);
         }
         Err(RejectedPack { why: format!("{} of the pack's own tests fail", failing.len()), faults: failing })
-    });
-    examined.await.unwrap_or_else(|why| Err(RejectedPack { why, faults: Vec::new() }))
+    })
+    .await
+}
+
+async fn examine_apart<T: Send + 'static>(
+    work: impl FnOnce() -> Result<T, RejectedPack> + Send + 'static,
+) -> Result<T, RejectedPack> {
+    let examined = offload("loading and testing the pack", work).await;
+    examined.unwrap_or_else(|why| Err(RejectedPack { why, faults: Vec::new() }))
 }

@@ -1,140 +1,189 @@
-//! What a pack can do to any host, with this controller's classes of actions, and in words. For the daemon and
-//! `sitectl rules`.
+//! Which of the prover's verdicts refuse a pack, which are warnings, and their words. The daemon, `sitectl rules` and the
+//! language server all ask here.
 
-use std::sync::LazyLock;
+use rules::{Comparison, Diagnostic, HarmProof, LoadError, Place, Proof, RuleSet, Verdict, Violation};
 
-use rules::{Comparison, Consequence, Diagnostic, Impact, LoadError, Proof, RuleSet, Sameness, Verdict, Violation};
+use super::{
+    baseline::{Baseline, Inheritance},
+    recent_proofs::{ask_prover, impact},
+    shipped::ShippedPack,
+};
 
-use super::{files::load_pack_files, shipped::ShippedPack};
-use crate::act;
+/// Marks the warning about an invariant that the baseline proves and the pack leaves undecided. The API has warnings
+/// only as texts, so clients know it by these words.
+pub const NO_LONGER_PROVED: &str = "NO LONGER PROVED";
 
-/// The file of the shipped pack whose invariants are the interlocks'.
-const INTERLOCKS: &str = "never_to_tenants.rhai";
-/// States that one consequence names, and consequences that are told.
-const NAMED: usize = 3;
-const TOLD: usize = 20;
+const UNDECIDED_HINT: &str = "docs/invariants.md says what a proof can decide";
 
-static SHIPPED: LazyLock<Option<RuleSet>> = LazyLock::new(|| load_pack_files(ShippedPack::current().files()).ok());
-
-fn impact(action: &str) -> Impact {
-    act::spec(action).map_or(Impact::Harmless, |spec| spec.impact)
-}
-
-/// The verdicts on a pack's invariants, or for a pack without any, on the interlocks'.
+/// The verdicts on a pack's invariants and on the interlocks' conditions.
 #[derive(Debug, Clone, Default)]
 #[non_exhaustive]
 pub struct Proofs {
     /// Those of its own invariants.
     pub own: Vec<Proof>,
-    of_interlocks: Vec<Proof>,
-    missing_purposes: Vec<Diagnostic>,
+    /// Those of the interlocks' conditions.
+    pub harms: Vec<HarmProof>,
+    /// Violations that the baseline does not have.
+    faults: Vec<Diagnostic>,
+    /// What the baseline proves, and is undecided now.
+    lost: Vec<Diagnostic>,
+    /// Inherited violations, and all else that is undecided.
+    tolerated: Vec<Diagnostic>,
+    /// Warnings that are not about an invariant or an interlock.
+    remarks: Vec<Diagnostic>,
 }
 
 impl Proofs {
-    /// Decides them.
+    /// Decides them, compared with the shipped pack that the rules stem from.
     #[must_use]
     pub fn of(rules: &RuleSet) -> Self {
-        let missing_purposes = rules.missing_purposes();
-        if rules.declares_invariants() {
-            return Self { own: rules.prove(impact), of_interlocks: Vec::new(), missing_purposes };
-        }
-        let of_interlocks = SHIPPED.as_ref().map(|shipped| rules.prove_those_of(shipped, INTERLOCKS, impact));
-        Self { own: Vec::new(), of_interlocks: of_interlocks.unwrap_or_default(), missing_purposes }
+        Self::against(rules, Baseline::Origin, &[])
     }
 
-    /// The same, unless it is the shipped pack, which this release's tests have proved.
-    pub(super) fn unless_shipped(rules: &RuleSet) -> Self {
-        let shipped = ShippedPack::current().files();
-        let scripts = shipped
-            .iter()
-            .filter(|file| file.path.ends_with(".rhai"))
-            .map(|file| (file.path.as_str(), file.text.as_str()));
-        if scripts.eq(rules.sources().iter().map(|(path, text)| (&**path, &**text))) {
-            Self::default()
-        } else {
-            Self::of(rules)
+    /// Decides them for a site with these `exempt_rules`.
+    #[must_use]
+    pub fn against(rules: &RuleSet, baseline: Baseline<'_>, exempt_rules: &[String]) -> Self {
+        let answer = ask_prover(rules, exempt_rules);
+        let inheritance = Inheritance::new(rules, baseline, exempt_rules);
+        let mut proofs = Self {
+            own: answer.safety.invariants.clone(),
+            harms: answer.safety.harms.clone(),
+            remarks: [rules.failing_guards(), answer.circles.clone(), rules.missing_purposes()].concat(),
+            ..Self::default()
+        };
+        for proof in &answer.safety.harms {
+            proofs.add_harm(rules, proof, &inheritance);
         }
+        for proof in &answer.safety.invariants {
+            proofs.add_invariant(rules, proof, &inheritance);
+        }
+        proofs
     }
 
-    /// The violated invariants as errors of the pack, each at the line that violates it.
+    /// Is like [`Self::against`], but has no verdicts for the shipped pack, which this release's tests have proved.
+    #[must_use]
+    pub fn unless_shipped(rules: &RuleSet, baseline: Baseline<'_>, exempt_rules: &[String]) -> Self {
+        if ShippedPack::current().is_source_of(rules) {
+            return Self::default();
+        }
+        Self::against(rules, baseline, exempt_rules)
+    }
+
+    /// Makes a fault of all that is not proved.
+    #[must_use]
+    pub fn strictly(mut self) -> Self {
+        self.faults.append(&mut self.lost);
+        self.faults.append(&mut self.tolerated);
+        self
+    }
+
+    /// Returns the new violations as errors of the pack, each at the edited line that leads to it.
     ///
     /// # Errors
     /// If there are any.
     pub fn check(&self, rules: &RuleSet) -> Result<(), LoadError> {
-        let fault = |(proof, found): (&Proof, &Violation)| Diagnostic {
-            place: found.by.clone(),
-            check: "violated",
-            message: format!("this can {}, against never(\"{}\") at {}", found.what, proof.never, proof.at),
-            hint: format!(
-                "the way there: {}\nsuch a host, as a test of what the rules do now:\n{}",
-                found.way.join(" → "),
-                found.test
-            ),
-        };
-        let diagnostics: Vec<_> = violated(&self.own).map(fault).collect();
-        if diagnostics.is_empty() { Ok(()) } else { Err(LoadError { diagnostics, sources: rules.sources().clone() }) }
+        if self.faults.is_empty() {
+            return Ok(());
+        }
+        Err(LoadError { diagnostics: self.faults.clone(), sources: rules.sources().clone() })
     }
 
-    /// What does not refuse the pack: invariants that are undecided, what the interlocks would hold, and purposes that
-    /// nothing in the pack has.
+    /// Returns the warnings about what is not proved, beginning with what the baseline proves.
+    #[must_use]
+    pub fn unproved(&self) -> Vec<Diagnostic> {
+        self.lost.iter().chain(&self.tolerated).cloned().collect()
+    }
+
+    /// Returns all that does not refuse the pack: what is [unproved](Self::unproved), guards that must fail, circles, and
+    /// purposes that nothing in the pack has.
     #[must_use]
     pub fn warnings(&self) -> Vec<Diagnostic> {
-        let undecided = self.own.iter().filter_map(|proof| {
-            let Verdict::Undecided { why } = &proof.verdict else { return None };
-            let message = format!("never(\"{}\") is undecided: {why}", proof.never);
-            let hint = "check its conditions; compare facts with constants, and leave arithmetic out".to_owned();
-            Some(Diagnostic { place: proof.at.clone(), check: "undecided", message, hint })
-        });
-        let held = violated(&self.of_interlocks).map(|(proof, found)| Diagnostic {
-            place: found.by.clone(),
-            check: "interlock",
-            message: format!("this can {}, and an interlock would hold it: \"{}\"", found.what, proof.never),
-            hint: format!("the way there: {}", found.way.join(" → ")),
-        });
-        undecided.chain(held).chain(self.missing_purposes.iter().cloned()).collect()
+        [self.unproved(), self.remarks.clone()].concat()
+    }
+
+    fn add_harm(&mut self, rules: &RuleSet, proof: &HarmProof, inheritance: &Inheritance<'_>) {
+        let harm = proof.harm;
+        let against = format!("and an interlock would hold it: \"{}\" ({}) is violated", harm.never(), harm.name());
+        if let Some(site) = inheritance.new_sites(proof).first() {
+            let words = Words { rules, violation: &site.violation, against, advice: harm.hint() };
+            self.faults.push(words.fault(inheritance));
+        } else if let Some(site) = proof.sites.first() {
+            let words = Words { rules, violation: &site.violation, against, advice: harm.hint() };
+            self.tolerated.push(words.warning("interlock", inheritance));
+        } else if let Some(why) = proof.doubts.first() {
+            let message = format!("the interlocks' condition \"{}\" is undecided: {why}", harm.never());
+            let whole_pack = Place { file: "".into(), line: 0, column: 0 };
+            self.add_undecided(whole_pack, message, inheritance.excludes(harm));
+        }
+    }
+
+    fn add_invariant(&mut self, rules: &RuleSet, proof: &Proof, inheritance: &Inheritance<'_>) {
+        match &proof.verdict {
+            Verdict::Violated(violation) => {
+                let against = format!("against never(\"{}\") at {}, which is violated", proof.never, proof.at);
+                let words = Words { rules, violation, against, advice: "correct the rule, or the invariant" };
+                match &inheritance.new_violation(proof, violation) {
+                    Some(violation) => self.faults.push(Words { violation, ..words }.fault(inheritance)),
+                    None => self.tolerated.push(words.warning("violated-before", inheritance)),
+                }
+            }
+            Verdict::Undecided { why } => {
+                let message = format!("never(\"{}\") is undecided: {why}", proof.never);
+                let was_proved = inheritance.verdicts_on(proof).contains(&&Verdict::Proved);
+                self.add_undecided(proof.at.clone(), message, was_proved);
+            }
+            _ => {}
+        }
+    }
+
+    fn add_undecided(&mut self, place: Place, message: String, was_proved: bool) {
+        let mut warning = Diagnostic { place, check: "undecided", message, hint: UNDECIDED_HINT.to_owned() };
+        if was_proved {
+            warning.message = format!("{NO_LONGER_PROVED}: {}", warning.message);
+            self.lost.push(warning);
+        } else {
+            self.tolerated.push(warning);
+        }
     }
 }
 
-fn violated(proofs: &[Proof]) -> impl Iterator<Item = (&Proof, &Violation)> {
-    proofs
-        .iter()
-        .filter_map(|proof| if let Verdict::Violated(found) = &proof.verdict { Some((proof, found)) } else { None })
+/// What there is to say of a violation.
+struct Words<'a> {
+    rules: &'a RuleSet,
+    violation: &'a Violation,
+    /// Names what is violated, as the end of a sentence.
+    against: String,
+    advice: &'a str,
+}
+
+impl Words<'_> {
+    fn fault(&self, inheritance: &Inheritance<'_>) -> Diagnostic {
+        let unedited = inheritance.pack().unwrap_or(self.rules);
+        let hint = format!(
+            "{}\nthe way there:\n{}\nsuch a host, as a test of what the rules do now:\n{}",
+            self.advice,
+            self.violation.way_in_words(self.rules, unedited),
+            self.violation.test
+        );
+        self.at_edited_line(unedited, "violated", hint)
+    }
+
+    /// The baseline has the violation too, so only the shipped pack can tell which line is the site's own.
+    fn warning(&self, check: &'static str, inheritance: &Inheritance<'_>) -> Diagnostic {
+        let hint = format!("it is not new, so the pack is not refused; {}", self.advice);
+        self.at_edited_line(inheritance.origin().unwrap_or(self.rules), check, hint)
+    }
+
+    fn at_edited_line(&self, unedited: &RuleSet, check: &'static str, hint: String) -> Diagnostic {
+        let Violation { what, by, .. } = self.violation;
+        let place = self.violation.edited_place(self.rules, unedited);
+        let deed = if place == *by { format!("this can {what}") } else { format!("this lets {by} {what}") };
+        Diagnostic { place, check, message: format!("{deed}, {}", self.against), hint }
+    }
 }
 
 /// What an edit changes for any host.
 #[must_use]
 pub fn compare_packs(old: &RuleSet, new: &RuleSet) -> Comparison {
     rules::compare(old, new, impact)
-}
-
-/// A comparison in paragraphs, after the invariants that the edit removes or changes. Only the gravest has its example.
-#[must_use]
-pub fn consequences_in_words(old: &RuleSet, new: &RuleSet, comparison: &Comparison) -> Vec<String> {
-    let weakened = rules::diff(old, new)
-        .into_iter()
-        .filter(|change| change.what.starts_with("invariant ") && change.kind != rules::ChangeKind::Added);
-    let mut lines: Vec<_> = weakened.map(|change| change.to_string()).collect();
-    lines.extend(comparison.consequences.iter().take(TOLD).enumerate().map(|(place, one)| in_words(one, place == 0)));
-    lines.extend(
-        comparison.consequences.len().checked_sub(TOLD).filter(|more| *more > 0).map(|more| format!("and {more} more")),
-    );
-    match comparison.verdict {
-        Sameness::Equivalent => lines.push("equivalent: every host is treated as before".to_owned()),
-        Sameness::Undecided => {
-            lines.push("undecided: no host was found that is treated otherwise, but there may be one".to_owned())
-        }
-        _ => {}
-    }
-    lines
-}
-
-fn in_words(one: &Consequence, with_example: bool) -> String {
-    let more = one.states.len().saturating_sub(NAMED);
-    let mut states: Vec<_> = one.states.iter().take(NAMED).cloned().collect();
-    states.extend((more > 0).then(|| format!("{more} more")));
-    let doubt = (!one.confirmed).then(|| "perhaps ".to_owned());
-    let place = (!states.is_empty()).then(|| format!(": {}", states.join(", ")));
-    let tenants = one.tenants.then(|| "; tenants' hosts are among them".to_owned());
-    let test = one.test.as_ref().filter(|_| with_example).map(|test| format!("\n    {}", test.replace('\n', "\n    ")));
-    doubt.into_iter().chain([one.what.clone()]).chain(place).chain(tenants).chain(test).collect()
 }

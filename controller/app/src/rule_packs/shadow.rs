@@ -133,7 +133,7 @@ impl Shadow {
 }
 
 /// As if each DPU, discovery image and monitor that has ever reported did so now.
-fn hear_all(snapshot: &mut Snapshot) {
+pub(super) fn hear_all(snapshot: &mut Snapshot) {
     let (now, host) = (snapshot.now, &mut snapshot.host);
     let of_dpus = snapshot.dpus.iter_mut().map(|dpu| &mut dpu.observed_at);
     of_dpus.chain([&mut host.scout_seen_at, &mut host.monitored_at]).flatten().for_each(|heard| *heard = now);

@@ -4,6 +4,7 @@
 use std::collections::BTreeSet;
 
 use include_dir::{Dir, include_dir};
+use rules::RuleSet;
 use store::PackFile;
 
 use super::merge::{FileMerge, merge_packs};
@@ -45,10 +46,38 @@ impl ShippedPack {
     /// The shipped pack that `files` differ least from. `None` if they have less than a quarter of its rules' lines.
     #[must_use]
     pub fn origin_of(files: &[PackFile]) -> Option<Self> {
+        Self::nearest(files, Self::files)
+    }
+
+    /// Returns the shipped pack that loaded rules differ least from, regardless of tests.
+    pub(super) fn origin_of_rules(rules: &RuleSet) -> Option<Self> {
+        let files =
+            rules.sources().iter().map(|(path, text)| PackFile { path: path.to_string(), text: text.to_string() });
+        Self::nearest(&files.collect::<Vec<_>>(), Self::scripts)
+    }
+
+    /// Returns true if the rules are this pack without any edit.
+    pub(super) fn is_source_of(self, rules: &RuleSet) -> bool {
+        let scripts = self.scripts();
+        let scripts = scripts.iter().map(|file| (file.path.as_str(), file.text.as_str()));
+        scripts.eq(rules.sources().iter().map(|(path, text)| (&**path, &**text)))
+    }
+
+    /// Returns true if its release accepted packs that violate the interlocks' conditions.
+    pub(super) fn predates_proofs_of_harms(self) -> bool {
+        let mut early = ["0.1.0", "0.2.0", "0.3.0", "0.4.0"].into_iter().filter_map(Self::of_release);
+        early.any(|pack| pack.release() == self.release())
+    }
+
+    fn scripts(self) -> Vec<PackFile> {
+        self.files().into_iter().filter(|file| is_script(&file.path)).collect()
+    }
+
+    fn nearest(files: &[PackFile], compared: fn(Self) -> Vec<PackFile>) -> Option<Self> {
         let own = lines(files.iter());
         // In a tie the first one wins, whose changes are then offered and not lost.
         let candidates = Self::released().chain([Self::current()]);
-        let nearest = candidates.min_by_key(|pack| lines(pack.files().iter()).symmetric_difference(&own).count())?;
+        let nearest = candidates.min_by_key(|pack| lines(compared(*pack).iter()).symmetric_difference(&own).count())?;
         let shipped = nearest.files();
         let rules = lines(shipped.iter().filter(|file| is_script(&file.path)));
         (4 * rules.intersection(&own).count() >= rules.len()).then_some(nearest)

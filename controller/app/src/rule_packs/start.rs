@@ -2,18 +2,20 @@
 
 use std::{path::Path, sync::Arc};
 
-use rules::{LoadOptions, RuleSet};
+use rules::{Diagnostic, LoadOptions, RuleSet};
 use store::{Author, CanaryOutcome, DirtyHosts, PackFile, Store, StoreError, StoredCanary, StoredPack};
 use tracing::warn;
 
 use super::{
     active_rules::ActiveRules,
+    baseline::Baseline,
     choice::{PackChoice, stranded},
+    draw::draw_faults,
     files::{PackReadError, compile, failing_tests, read_pack_dir, with_actions},
     first_release,
-    handle::{RulePacks, RuleSettings},
+    handle::{KNOWN_USES, RulePacks, RuleSettings},
     keep,
-    offload::prove,
+    proofs::Proofs,
     proposal::{Proposal, lacking, stranded_by},
     running_canary::Canary,
     shipped::{ShippedPack, missing_corrections},
@@ -72,6 +74,16 @@ impl RulePacks {
     /// # Errors
     /// If there is no usable pack, or the last active one cannot be used and should not be replaced.
     pub async fn open(store: Store, dirty: DirtyHosts, settings: RuleSettings) -> Result<Self, RulePackError> {
+        Self::open_exempting(store, dirty, settings, Vec::new()).await
+    }
+
+    /// Is like [`Self::open`], for a site whose settings allow `exempt_rules` to interrupt tenants.
+    pub(crate) async fn open_exempting(
+        store: Store,
+        dirty: DirtyHosts,
+        settings: RuleSettings,
+        exempt_rules: Vec<String>,
+    ) -> Result<Self, RulePackError> {
         let mut settings = RuleSettings { options: with_actions(settings.options), ..settings };
         let mut tx = store.read().await?;
         if tx.is_from_first_release().await?
@@ -79,7 +91,7 @@ impl RulePacks {
         {
             warn!("{warning}");
         }
-        let mut used: Vec<String> = tx.pack_uses(1_000).await?.into_iter().map(|used| used.hash).collect();
+        let mut used: Vec<String> = tx.pack_uses(KNOWN_USES).await?.into_iter().map(|used| used.hash).collect();
         let kept = match used.first() {
             Some(hash) => tx.pack(hash).await?,
             None => None,
@@ -89,7 +101,7 @@ impl RulePacks {
         let last = match used.first().map(|hash| last_active(hash, kept, &settings.options)).transpose() {
             Err(error) if settings.replace => {
                 warn!(%error, "the rules that were active last will be replaced");
-                let rules = replace_with_dir(&store, &settings).await?;
+                let rules = replace_with_dir(&store, &settings, &exempt_rules).await?;
                 used.push(rules.hash().to_owned());
                 Some(rules)
             }
@@ -121,7 +133,7 @@ impl RulePacks {
             (Some(last), Err(error)) => (last, Some(Err(error))),
             (None, Ok(fresh)) => {
                 let (rules, files) = fresh.map_or_else(|| built_in(&settings.options), Ok)?;
-                proved(&rules, settings.dir.as_deref())?;
+                proved(&rules, settings.dir.as_deref(), &exempt_rules)?;
                 let mut tx = ChangeContext::new(&store, None).begin().await?;
                 keep(&mut tx, &rules, files).await?;
                 tx.commit().await?;
@@ -130,7 +142,7 @@ impl RulePacks {
             (None, Err(error)) => return Err(error),
         };
         let rules = Arc::new(ActiveRules::new(rules));
-        let packs = Self { store, rules, dirty, settings, permit: Arc::default() };
+        let packs = Self { store, rules, dirty, settings, exempt_rules, permit: Arc::default() };
         packs.resume_canary(&[]).await?;
         match offer {
             Some(Ok(files)) => {
@@ -144,6 +156,9 @@ impl RulePacks {
         }
         for warning in packs.rules.current().site_warnings(&packs.settings.switches) {
             warn!("{warning}");
+        }
+        for guard in packs.rules.current().failing_guards() {
+            warn!("{guard}");
         }
         Ok(packs)
     }
@@ -168,7 +183,14 @@ impl RulePacks {
     #[must_use]
     pub fn resume(store: Store, dirty: DirtyHosts, settings: RuleSettings, rules: Arc<RuleSet>) -> Self {
         let settings = RuleSettings { options: with_actions(settings.options), ..settings };
-        Self { store, rules: Arc::new(ActiveRules::new(rules)), dirty, settings, permit: Arc::default() }
+        Self {
+            store,
+            rules: Arc::new(ActiveRules::new(rules)),
+            dirty,
+            settings,
+            exempt_rules: Vec::new(),
+            permit: Arc::default(),
+        }
     }
 
     /// Goes on with the last canary, if its pack still decides hosts. That is loaded unless it is among `loaded`.
@@ -220,13 +242,17 @@ fn last_active(hash: &str, kept: Option<StoredPack>, options: &LoadOptions) -> R
 
 /// Makes the directory's or the built-in pack the active one, if its own tests pass and no host is in a state that it lacks. Its
 /// decisions cannot be compared, because the last active pack cannot be loaded.
-async fn replace_with_dir(store: &Store, settings: &RuleSettings) -> Result<RuleSet, RulePackError> {
+async fn replace_with_dir(
+    store: &Store,
+    settings: &RuleSettings,
+    exempt_rules: &[String],
+) -> Result<RuleSet, RulePackError> {
     let (dir, (rules, files)) = match &settings.dir {
         Some(dir) => (dir.as_path(), compiled_dir(dir, &settings.options)?),
         None => (Path::new(BUILT_IN), built_in(&settings.options)?),
     };
     let refuse = |why| RulePackError::Replacement { dir: dir.display().to_string(), why };
-    proved(&rules, Some(dir))?;
+    proved(&rules, Some(dir), exempt_rules)?;
     let failing = failing_tests(&files).unwrap_or_else(|faults| faults);
     if !failing.is_empty() {
         return Err(refuse(format!("{} of their own tests fail:\n{}", failing.len(), failing.join("\n"))));
@@ -258,10 +284,30 @@ fn compiled_dir(dir: &Path, options: &LoadOptions) -> Result<Loaded, RulePackErr
         .map_err(|faults| RulePackError::Faults { dir: dir.display().to_string(), faults })
 }
 
-/// Refuses a pack that violates its invariants, where it is activated without a proposal.
-fn proved(rules: &RuleSet, dir: Option<&Path>) -> Result<(), RulePackError> {
-    let dir = dir.unwrap_or(Path::new(BUILT_IN)).display().to_string();
-    prove(rules).map(drop).map_err(|refused| RulePackError::Faults { dir, faults: refused.faults.join("\n\n") })
+/// Proves a pack that is activated without a proposal.
+fn proved(rules: &RuleSet, dir: Option<&Path>, exempt_rules: &[String]) -> Result<(), RulePackError> {
+    for warning in prove_for_start(rules, Baseline::FirstStart, dir, exempt_rules)? {
+        warn!("{warning}");
+    }
+    Ok(())
+}
+
+/// Returns warnings about what is not proved of the rules that a controller starts with. `dir` names them in errors.
+///
+/// # Errors
+/// If they have a violation that the baseline lacks.
+pub fn prove_for_start(
+    rules: &RuleSet,
+    baseline: Baseline<'_>,
+    dir: Option<&Path>,
+    exempt_rules: &[String],
+) -> Result<Vec<Diagnostic>, RulePackError> {
+    let proofs = Proofs::unless_shipped(rules, baseline, exempt_rules);
+    proofs.check(rules).map_err(|violated| RulePackError::Faults {
+        dir: dir.unwrap_or(Path::new(BUILT_IN)).display().to_string(),
+        faults: draw_faults(&violated, false).join("\n\n"),
+    })?;
+    Ok(proofs.unproved())
 }
 
 /// Loads a pack, or that which has taken its place. Errors are formatted, and say if an upgrade of the pack is due.

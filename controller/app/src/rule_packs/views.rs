@@ -39,12 +39,26 @@ const VIEWS: [(Aspect, Ask); 6] = [
 
 /// One change for each aspect in which the packs differ. None for a state that one of them lacks.
 pub(super) fn view_changes(host: &str, snapshot: &Snapshot, former: &RuleSet, new: &RuleSet) -> Vec<Changed> {
+    changes_between(host, Side { rules: former, snapshot }, Side { rules: new, snapshot })
+}
+
+/// One side of a comparison: rules, and a host as they see it.
+#[derive(Clone, Copy)]
+pub(super) struct Side<'a> {
+    pub(super) rules: &'a RuleSet,
+    pub(super) snapshot: &'a Snapshot,
+}
+
+/// Returns the [`view_changes`] for a host that the two sides may see with other switches.
+pub(super) fn changes_between(host: &str, former: Side<'_>, new: Side<'_>) -> Vec<Changed> {
+    let snapshot = new.snapshot;
     let state = &snapshot.state.path;
-    if !former.has_state(state) || !new.has_state(state) {
+    if !former.rules.has_state(state) || !new.rules.has_state(state) {
         return Vec::new();
     }
     let change = |(aspect, ask): (Aspect, Ask)| {
-        let (before, after) = (ask(former, snapshot)?, ask(new, snapshot)?);
+        let before = ask(former.rules, former.snapshot)?;
+        let after = ask(new.rules, snapshot)?;
         (before.answer != after.answer).then(|| Changed {
             host: host.to_owned(),
             state: state.to_string(),

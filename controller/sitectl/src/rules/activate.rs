@@ -2,6 +2,7 @@
 
 use std::{cmp::Reverse, collections::HashSet};
 
+use app::rule_packs::NO_LONGER_PROVED;
 use proto::site::{
     ApplyRulesRequest, ApplyRulesResponse, ListRulePacksRequest, ListRulePacksResponse, RollbackRulesRequest, RuleFile,
 };
@@ -23,6 +24,9 @@ pub(crate) struct Apply {
     onto: Option<String>,
     #[command(flatten)]
     how: How,
+    /// Refuses it if it leaves undecided what the active rules prove
+    #[arg(long)]
+    strict: bool,
     #[command(flatten)]
     canary: canary::CanaryArgs,
 }
@@ -77,6 +81,10 @@ impl Apply {
                     None => controller.site.apply_rules(request).await,
                 };
                 let answer = answer.map_err(failure)?.into_inner();
+                if self.strict && dry_run && has_lost_proofs(&answer) {
+                    let text = format.answer(&answer, told)?;
+                    return Err(not_activated(&format!("{text}\n--strict refuses what is no longer proved")));
+                }
                 if answer.applied {
                     let revision = format!("{}+{tests}", answer.hash);
                     stored::note_accepted(dir, &onto, &revision, !answer.canary_hosts.is_empty())?;
@@ -130,12 +138,19 @@ impl How {
         } else if tried.refusal.is_empty() && !tried.changes.is_empty() && !self.yes {
             let force = if tried.objection.is_empty() { "" } else { " --force" };
             return Err(not_activated(&format!("{text}\nagree with --yes{force}")));
+        } else if tried.refusal.is_empty() && has_lost_proofs(&tried) && !self.yes && terminal::is_interactive() {
+            let warning = format!("{}\nThese rules may do what the active ones are proved never to do", told(&tried));
+            terminal::confirm(&warning, &format!("{:.12}", tried.hash))?;
         }
         // A refused pack is submitted anyway, so that the site knows that its rules are stale.
         let done = call(false).await?;
         let text = format.answer(&done, told)?;
         if done.applied { Ok(text) } else { Err(not_activated(&text)) }
     }
+}
+
+fn has_lost_proofs(answer: &ApplyRulesResponse) -> bool {
+    answer.warnings.iter().any(|warning| warning.contains(NO_LONGER_PROVED))
 }
 
 fn not_activated(why: &str) -> Failure {

@@ -3,50 +3,89 @@
 use std::collections::BTreeSet;
 
 use app::Proofs;
-use rules::{Diagnostic, Verdict};
+use rules::{Diagnostic, RuleSet, Verdict};
 use serde_json::{Value, json};
 use url::Url;
 
-use super::pack::Pack;
-use crate::{failure::Failure, output::Format};
+use super::{pack::Pack, proving::Proving};
+use crate::{
+    failure::Failure,
+    output::{Format, colours},
+};
 
-/// Checks a pack, and shows its size and hash.
-pub(super) fn check(pack: &Pack, format: Format) -> Result<String, Failure> {
-    let checked = pack.check().and_then(|rules| {
-        let proofs = Proofs::of(&rules);
-        proofs.check(&rules).map(|()| (rules, proofs))
-    });
-    let (rules, proofs) = match (format, checked) {
-        (Format::Sarif, checked) => {
-            let (faults, warnings) = checked
-                .map_or_else(|error| (error.diagnostics, Vec::new()), |(_, proofs)| (Vec::new(), proofs.warnings()));
-            let text = Format::Json.answer(&sarif(pack, &faults, &warnings), |_| String::new())?;
-            return if faults.is_empty() { Ok(text) } else { Err(Failure::Found(text)) };
+#[derive(clap::Args)]
+pub(crate) struct Check {
+    #[command(flatten)]
+    pack: Pack,
+    #[command(flatten)]
+    proving: Proving,
+}
+
+impl Check {
+    /// Checks a pack, and shows its size and hash.
+    pub(super) fn run(&self, format: Format) -> Result<String, Failure> {
+        let rules = match (self.pack.check(), format) {
+            (Ok(rules), _) => rules,
+            (Err(faults), Format::Sarif) => return self.as_sarif(&faults.diagnostics, &[]),
+            (Err(faults), Format::Json) => return Err(as_json(&faults.diagnostics)),
+            (Err(_), _) => self.pack.load()?,
+        };
+        let proofs = self.proving.prove(&rules)?;
+        match (proofs.check(&rules), format) {
+            (checked, Format::Sarif) => {
+                self.as_sarif(&checked.err().unwrap_or_default().diagnostics, &proofs.warnings())
+            }
+            (Ok(()), _) => self.summary(&rules, &proofs, format),
+            (Err(faults), Format::Json) => Err(as_json(&faults.diagnostics)),
+            (Err(faults), _) => {
+                let mut paragraphs = vec![self.pack.refusal(app::draw_faults(&faults, colours())).to_string()];
+                paragraphs.extend(self.proving.advice());
+                Err(Failure::Refused(paragraphs.join("\n\n")))
+            }
         }
-        (_, Ok(checked)) => checked,
-        (Format::Json, Err(faults)) => return Err(as_json(&faults.diagnostics)),
-        (_, Err(faults)) => {
-            return Err(pack
-                .load()
-                .err()
-                .unwrap_or_else(|| pack.refusal(app::draw_faults(&faults, crate::output::colours()))));
-        }
+    }
+
+    fn as_sarif(&self, faults: &[Diagnostic], warnings: &[Diagnostic]) -> Result<String, Failure> {
+        let text = Format::Json.answer(&sarif(&self.pack, faults, warnings), |_| String::new())?;
+        if faults.is_empty() { Ok(text) } else { Err(Failure::Found(text)) }
+    }
+
+    fn summary(&self, rules: &RuleSet, proofs: &Proofs, format: Format) -> Result<String, Failure> {
+        let (states, arms, gates) = rules.size();
+        let interlocks: Vec<_> = proofs.harms.iter().map(condition_as_json).collect();
+        // Scripts read `interpreted`, the guards that are not compiled. A pack with such a guard does not load.
+        let value = json!({
+            "hash": rules.hash(), "states": states, "arms": arms, "gates": gates, "faults": [], "interpreted": [],
+            "invariants": proofs.own, "interlocks": interlocks, "warnings": proofs.warnings()
+        });
+        format.answer(&value, |_| {
+            let dir = self.pack.name().display();
+            let doubt = if proofs.unproved().is_empty() { "" } else { ", but NOT ALL IS PROVED" };
+            let mut lines = vec![
+                format!("{dir}: {states} states, {arms} arms, {gates} gates, no fault{doubt}"),
+                format!("hash {}", rules.hash()),
+            ];
+            if !proofs.own.is_empty() {
+                let proved = proofs.own.iter().filter(|proof| proof.verdict == Verdict::Proved).count();
+                lines.push(format!("{proved} of {} invariants are proved", proofs.own.len()));
+            }
+            let proved = proofs.harms.iter().filter(|proof| proof.is_proved()).count();
+            lines.push(format!("{proved} of {} conditions of the interlocks are proved", proofs.harms.len()));
+            lines.extend(proofs.warnings().iter().map(|warning| format!("warning: {warning}")));
+            lines.join("\n")
+        })
+    }
+}
+
+fn condition_as_json(proof: &rules::HarmProof) -> Value {
+    let verdict = if proof.is_proved() {
+        "proved"
+    } else if proof.sites.is_empty() {
+        "undecided"
+    } else {
+        "violated"
     };
-    let (states, arms, gates) = rules.size();
-    // Scripts read `interpreted`, the guards that are not compiled. A pack with such a guard does not load.
-    let value = json!({
-        "hash": rules.hash(), "states": states, "arms": arms, "gates": gates, "faults": [], "interpreted": [],
-        "invariants": proofs.own, "warnings": proofs.warnings()
-    });
-    let dir = pack.name().display();
-    format.answer(&value, |_| {
-        let size = format!("{dir}: {states} states, {arms} arms, {gates} gates, no fault\nhash {}", rules.hash());
-        let proved = proofs.own.iter().filter(|proof| proof.verdict == Verdict::Proved).count();
-        let proved =
-            (!proofs.own.is_empty()).then(|| format!("{proved} of {} invariants are proved", proofs.own.len()));
-        let warnings = proofs.warnings().into_iter().map(|warning| format!("warning: {warning}"));
-        [size].into_iter().chain(proved).chain(warnings).collect::<Vec<_>>().join("\n")
-    })
+    json!({ "name": proof.harm.name(), "never": proof.harm.never(), "verdict": verdict })
 }
 
 /// The failure whose text is these errors as JSON.

@@ -11,6 +11,7 @@ mod fmt;
 mod graph;
 mod lsp;
 mod pack;
+mod proving;
 mod replay;
 mod stored;
 mod test;
@@ -20,7 +21,6 @@ mod upgrade;
 use rules::fact_dictionary;
 use serde::Serialize;
 
-use self::pack::Pack;
 use crate::{
     connect::ControllerArgs,
     failure::Failure,
@@ -30,8 +30,8 @@ use crate::{
 #[derive(clap::Subcommand)]
 pub(crate) enum RulesCommand {
     /// Checks a pack; shows every error with its source line
-    Check(Pack),
-    /// Runs a pack's tests, and lists the branches (arms) that they do not cover
+    Check(check::Check),
+    /// Runs a pack's tests and proofs, and lists the branches (arms) that they do not cover
     Test(test::Test),
     /// Lists the facts that rules can read
     Facts {
@@ -57,7 +57,7 @@ pub(crate) enum RulesCommand {
     Replay(replay::Replay),
     /// Formats the files of a pack
     Fmt(fmt::Fmt),
-    /// Merges the changes of the shipped rules into an edited copy, and runs its tests
+    /// Merges the changes of the shipped rules into an edited copy, and runs its tests and proofs
     Upgrade(upgrade::Upgrade),
     /// A language server for editors, on standard input and output
     Lsp {
@@ -84,7 +84,7 @@ pub(crate) enum RulesCommand {
 
 pub(crate) async fn run(command: RulesCommand, controller: &ControllerArgs, format: Format) -> Result<String, Failure> {
     match command {
-        RulesCommand::Check(pack) => check::check(&pack, format),
+        RulesCommand::Check(check) => check.run(format),
         RulesCommand::Test(test) => test.run(controller, format).await,
         RulesCommand::Facts { part } => facts(&part, format),
         RulesCommand::Actions { part } => actions::list(&part, format),

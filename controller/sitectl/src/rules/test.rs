@@ -7,10 +7,11 @@ use std::{
     time::Duration,
 };
 
+use app::Proofs;
 use proto::site::HostRef;
-use rules::{CaseResult, Snapshot};
+use rules::{CaseResult, Diagnostic, Snapshot, SuiteResult};
 
-use super::{check, pack::Pack, test_report};
+use super::{check, pack::Pack, proving::Proving, test_report};
 use crate::{
     connect::{Controller, ControllerArgs},
     failure::Failure,
@@ -27,15 +28,37 @@ pub(crate) struct Test {
     /// Also fails if a branch (arm) is not covered by a test
     #[arg(long)]
     covered: bool,
-    /// Only the cases whose name or file contains this, in any case
-    #[arg(long, value_name = "TEXT", conflicts_with = "covered")]
+    /// Only the cases whose name or file contains this, in any case, and no proofs
+    #[arg(long, value_name = "TEXT", conflicts_with_all = ["covered", "baseline", "strict"])]
     filter: Option<String>,
     /// Runs them again whenever a file of the pack changes
     #[arg(long)]
     watch: bool,
     /// Adds a case with the facts that this host has now, and what the pack decides for them
-    #[arg(long, value_name = "HOST", conflicts_with_all = ["covered", "filter", "watch"])]
+    #[arg(long, value_name = "HOST", conflicts_with_all = ["covered", "filter", "watch", "baseline", "strict"])]
     record: Option<String>,
+    #[command(flatten)]
+    proving: Proving,
+}
+
+/// The results of the tests, with the faults and warnings of the proofs.
+#[derive(serde::Serialize)]
+struct Report<'a> {
+    #[serde(flatten)]
+    tests: &'a SuiteResult,
+    #[serde(skip_serializing_if = "<[_]>::is_empty")]
+    faults: &'a [Diagnostic],
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    warnings: Vec<Diagnostic>,
+}
+
+fn failed_case(fault: &Diagnostic) -> CaseResult {
+    CaseResult {
+        file: "rules check".to_owned(),
+        name: fault.place.to_string(),
+        failure: Some(fault.to_string()),
+        decided_by: None,
+    }
 }
 
 impl Test {
@@ -52,12 +75,7 @@ impl Test {
         let rules = match format {
             Format::Json => self.pack.check().map_err(|faults| check::as_json(&faults.diagnostics))?,
             Format::Junit => self.pack.check().map_err(|faults| {
-                let cases = faults.diagnostics.iter().map(|fault| CaseResult {
-                    file: "rules check".to_owned(),
-                    name: fault.place.to_string(),
-                    failure: Some(fault.to_string()),
-                    decided_by: None,
-                });
+                let cases = faults.diagnostics.iter().map(failed_case);
                 Failure::Found(test_report::junit(&cases.collect::<Vec<_>>()))
             })?,
             _ => self.pack.load()?,
@@ -79,6 +97,9 @@ impl Test {
                 return Err(Failure::NotFound(format!("no case has `{filter}` in its name or that of its file")));
             }
         }
+        let proofs =
+            if self.filter.is_some() { Proofs::default() } else { self.proving.prove_unless_shipped(&rules)? };
+        let faults = proofs.check(&rules).err().unwrap_or_default().diagnostics;
         let text = match format {
             Format::Junit => {
                 let untested = result.untested.iter().filter(|_| self.covered).map(|arm| CaseResult {
@@ -87,11 +108,16 @@ impl Test {
                     failure: Some(format!("no test reaches {} in {}", arm.arm, arm.state)),
                     decided_by: None,
                 });
-                test_report::junit(&result.cases.iter().cloned().chain(untested).collect::<Vec<_>>())
+                let cases = result.cases.iter().cloned().chain(untested).chain(faults.iter().map(failed_case));
+                test_report::junit(&cases.collect::<Vec<_>>())
             }
-            _ => format.answer(&result, |result| test_report::text(result, self.filter.is_some()))?,
+            _ => format.answer(&Report { tests: &result, faults: &faults, warnings: proofs.unproved() }, |_| {
+                let mut paragraphs = vec![test_report::text(&result, self.filter.is_some())];
+                paragraphs.extend(self.proving.findings(&rules, &proofs));
+                paragraphs.join("\n\n")
+            })?,
         };
-        if result.passed() && (result.untested.is_empty() || !self.covered) {
+        if result.passed() && faults.is_empty() && (result.untested.is_empty() || !self.covered) {
             return Ok(text);
         }
         Err(Failure::Found(text))

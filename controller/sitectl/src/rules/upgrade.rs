@@ -12,7 +12,7 @@ use atomic_write_file::AtomicWriteFile;
 use serde::Serialize;
 use store::PackFile;
 
-use super::test_report;
+use super::{proving::Proving, test_report};
 use crate::{failure::Failure, output::Format};
 
 #[derive(clap::Args)]
@@ -25,6 +25,8 @@ pub(crate) struct Upgrade {
     /// Only show what would change
     #[arg(long)]
     dry_run: bool,
+    #[command(flatten)]
+    proving: Proving,
 }
 
 /// Texts by their path within a pack.
@@ -39,7 +41,7 @@ struct Report {
     /// What the operator has to decide.
     conflicts: Vec<String>,
     diff: String,
-    /// The result of the merged pack's tests, or its errors. They are not run while there are conflict markers.
+    /// The result of the merged pack's tests and proofs, or its errors. They are not run while there are conflict markers.
     tests: Option<String>,
     passed: bool,
     /// Where the pack is as it was before.
@@ -63,7 +65,7 @@ impl Upgrade {
             report.diff += &diff(path, &before, &after);
         }
         if !after.values().any(|text| has_markers(text)) {
-            let (passed, tests) = test(&after);
+            let (passed, tests) = test(&after, &self.proving)?;
             (report.passed, report.tests) = (passed && report.conflicts.is_empty(), Some(tests));
         }
         if !self.dry_run && !report.changed.is_empty() {
@@ -160,15 +162,19 @@ fn diff(path: &str, before: &Files, after: &Files) -> String {
     options.create_patch(&old, &new).to_string()
 }
 
-/// Whether the pack loads and passes its tests, and the report on that.
-fn test(files: &Files) -> (bool, String) {
+/// Whether the pack loads and passes its tests and proofs, and the report on that.
+fn test(files: &Files, proving: &Proving) -> Result<(bool, String), Failure> {
     let pack = files.iter().map(|(path, text)| PackFile { path: path.clone(), text: text.clone() });
     match app::load_pack_files(pack.collect()) {
-        Err(faults) => (false, app::draw_faults(&faults, false).join("\n\n")),
+        Err(faults) => Ok((false, app::draw_faults(&faults, false).join("\n\n"))),
         Ok(rules) => {
             let tests = files.iter().filter(|(path, _)| path.starts_with("tests/"));
             let result = rules.run_tests(tests.map(|(path, text)| (path.as_str(), text.as_str())));
-            (result.cases.iter().all(|case| case.failure.is_none()), test_report::text(&result, true))
+            let proofs = proving.prove_unless_shipped(&rules)?;
+            let passed = result.cases.iter().all(|case| case.failure.is_none()) && proofs.check(&rules).is_ok();
+            let mut paragraphs = vec![test_report::text(&result, true)];
+            paragraphs.extend(proving.findings(&rules, &proofs));
+            Ok((passed, paragraphs.join("\n\n")))
         }
     }
 }
@@ -205,7 +211,7 @@ mod tests {
     }
 
     fn upgrade(dir: &Path, dry_run: bool) -> Result<String, String> {
-        let upgrade = Upgrade { dir: dir.to_owned(), from: None, dry_run };
+        let upgrade = Upgrade { dir: dir.to_owned(), from: None, dry_run, proving: Proving::default() };
         upgrade.run(Format::Table).map_err(|failure| failure.to_string())
     }
 
@@ -224,6 +230,19 @@ mod tests {
         assert!(wanted != current && app::read_pack_dir(dir.path()).unwrap() == wanted);
         assert_eq!(app::read_pack_dir(&dir.path().join(".before-upgrade-1")).unwrap(), before);
         assert!(upgrade(dir.path(), false).unwrap().contains("is up to date"));
+    }
+
+    #[test]
+    fn a_rule_that_interrupts_tenants_fails_the_upgrade_which_names_its_exemption() {
+        let dir = first_release(|_, text| Some(text));
+        let rule = r#"any_state("leak").within("Assigned/Ready")
+            .wait("Leak").when(|h| "leak=yes" in h.host.labels).does("redfish.power_off");"#;
+        fs::write(dir.path().join("leak.rhai"), rule).unwrap();
+        let told = upgrade(dir.path(), false).unwrap_err();
+        let (_, after_tests) = told.rsplit_once("tests, 0 failed").unwrap();
+        for part in ["leak.rhai:2", "may_interrupt", "correct the pack"] {
+            assert!(after_tests.contains(part), "{part}: {after_tests}");
+        }
     }
 
     #[test]

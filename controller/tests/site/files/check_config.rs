@@ -33,6 +33,49 @@ async fn the_entry_of_a_known_host_may_name_a_state_that_the_rules_no_longer_hav
     assert_eq!(code, 0, "{said}");
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn settings_that_rules_read_are_previewed_beside_the_running_controller() {
+    const PACK: &str = r#"initial("Ready");
+limit("every", 5);
+timeout("idle", hours(900));
+state("Ready").no_sla()
+    .go("Measuring").when(|h| h.site.attestation || h.state.elapsed >= timeout("idle"))
+    .go("Rented").when(|h| h.instance.present)
+    .wait("Idle");
+state("Measuring").no_sla().go("Rented").when(|h| h.hardware.gpus % limit("every") == 1).wait("Measuring");
+state("Rented").terminal().no_sla().wait("Rented");
+"#;
+    let dir = testbed::test_dir();
+    let dir = dir.path();
+    let pack = dir.join("pack");
+    fs::create_dir(&pack).unwrap();
+    fs::write(pack.join("a.rhai"), PACK).unwrap();
+    let check = || controller(dir, &["check-config", "--rules", pack.to_str().unwrap()]);
+    let daemon = start(dir, Config { rules: Some(pack.clone()), ..config(dir, "") }).await;
+    let (_, said) = check();
+    assert!(said.contains("ok       rule_settings: "), "{said}");
+
+    let is_previewed = |edit: &str| {
+        let (code, said) = check();
+        assert_eq!(code, 0, "{said}");
+        for part in [edit, "1 of 1 hosts would be", "host-1 in Ready, decision: wait: Idle → go Measuring"] {
+            assert!(said.contains(part), "{part}\n{said}");
+        }
+        assert!(said.split_once("For any host:").unwrap().1.contains("withhold"), "{said}");
+    };
+    edit(&dir.join("config.toml"), "attestation = false", "attestation = true");
+    is_previewed("site.attestation changes from false to true");
+    config(dir, "[rule_timeouts]\nidle = 0");
+    is_previewed("rule_settings: rule_timeouts.idle changes from the pack's value to 0 s");
+
+    let dividing = Config { rules: Some(pack.clone()), new_site: false, ..config(dir, "[rule_limits]\nevery = 0") };
+    let (code, said) = check();
+    assert!(code == 1 && said.contains("FAULT    rule_settings: a.rhai:8:"), "{said}");
+    assert!(said.contains("must fail: division by zero (because of rule_limits.every = 0)"), "{said}");
+    daemon.stop().await;
+    start(dir, dividing).await.stop().await;
+}
+
 #[test]
 fn all_faults_are_named_at_once_and_nothing_is_made() {
     let dir = testbed::test_dir();

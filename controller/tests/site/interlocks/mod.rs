@@ -2,8 +2,12 @@
 
 mod budget;
 mod database;
+mod periodic_work;
 mod purposes;
 mod released_packs;
+mod retirement;
+mod returning;
+mod side_doors;
 mod tenant;
 mod unreadable;
 mod wipe;
@@ -68,6 +72,7 @@ async fn activate_changed(site: &ManagedSite, change: impl FnOnce(&mut Vec<::sto
     let mut files = read_pack_dir(&shipped_pack()).unwrap();
     files.retain(|file| !file.path.starts_with("tests/") && !file.path.starts_with("never_"));
     change(&mut files);
+    crate::support::record_as_run_before(&site.store, &files).await;
     let verdict = site.packs.apply(Proposal { files, force: true, ..Proposal::default() }).await.unwrap();
     assert!(verdict.applied, "{verdict:?}");
 }

@@ -4,6 +4,7 @@ mod activation;
 mod bounds;
 mod canary;
 mod editor;
+mod harms;
 mod pulled;
 mod replay;
 mod tools;

@@ -6,7 +6,7 @@ use controller::{DecisionLog, DirtyHosts, ReconcileSettings, ReplayLimits, RuleP
 use proto::site::{self, site_server::Site as _};
 use tonic::Request;
 
-use crate::support::{Database, ManagedSite, host, rule_settings, settings, shipped_pack};
+use crate::support::{Database, ManagedSite, host, record_as_run_before, rule_settings, settings, shipped_pack};
 
 /// A replacement in one file of the shipped pack. An empty text stands for the file's beginning.
 type Edit = (&'static str, &'static str, &'static str);
@@ -30,6 +30,12 @@ fn files((path, old, new): Edit) -> Vec<site::RuleFile> {
     };
     // The invariants would refuse some of the edits.
     files.filter(|file| file.path.ends_with(".rhai") && !file.path.starts_with("never_")).map(file).collect()
+}
+
+/// Lets the site accept an edit that is harmful.
+async fn has_run(site: &ManagedSite, edit: Edit) {
+    let files = files(edit).into_iter().map(|file| controller::store::PackFile { path: file.path, text: file.text });
+    record_as_run_before(&site.store, &files.collect::<Vec<_>>()).await;
 }
 
 fn write(dir: &Path, edit: Edit) {
@@ -99,6 +105,7 @@ async fn one_tenant_is_not_hidden_by_free_hosts_in_any_aspect() {
             "alert Power has Hardware",
         ),
     ] {
+        has_run(&site, edit).await;
         let answer = apply(&site, files(edit), false).await;
         let changes: Vec<_> = answer.changes.iter().map(|one| (words(one), &*one.why, one.has_tenant)).collect();
         assert_eq!(changes, [(format!("host-1 {expected}"), why, true)]);
@@ -156,6 +163,7 @@ async fn a_host_whose_boot_may_have_changed_is_evaluated_again() {
     site.evaluate(settings()).await;
     assert_eq!(site.record(1).await.life.outcome.kind, fleet::OutcomeKind::Wait);
     let dir = testbed::test_dir();
+    has_run(&site, TENANTS_BOOT_DISCOVERY).await;
     write(dir.path(), TENANTS_BOOT_DISCOVERY);
     let active = site.packs.rules().current();
     let timeouts = active.timeouts().map(|(name, seconds)| (name.to_owned(), seconds)).collect();
@@ -196,6 +204,7 @@ async fn a_canary_is_reverted_for_its_tenants_and_for_unallocatable_hosts() {
     ] {
         let site = rented(&shipped_pack(), 3).await;
         label(&site).await;
+        has_run(&site, edit).await;
         let rules = Some(site::ApplyRulesRequest { files: files(edit), force: true, ..Default::default() });
         let selector = "name".to_owned();
         let plan =

@@ -7,6 +7,7 @@ mod database;
 mod daemon;
 mod findings;
 mod guarded;
+mod history;
 mod managed;
 mod messages;
 mod nico_agent;
@@ -37,6 +38,7 @@ pub(crate) use daemon::{Daemon, config, config_of, refused, start};
 pub(crate) use database::{Database, lose_answer};
 pub(crate) use findings::{DAMAGED, repair_finding};
 pub(crate) use guarded::{Guarded, ISSUER, Pair, Signer, now, write_tls};
+pub(crate) use history::record_as_run_before;
 pub(crate) use managed::{ManagedSite, Running, bmc_at, settings, vendor_at};
 pub(crate) use messages::{
     acknowledgement, alert, allocation, allocation_without_dpus, for_virtual, healthy, instance_config, interface,

@@ -109,7 +109,8 @@ impl Documents {
             let proofs = app::Proofs::of(&rules);
             warnings = proofs.warnings();
             // A missing purpose belongs to no file, and would mark whichever is open. `rules check` names it.
-            warnings.retain(|warning| !warning.place.file.is_empty());
+            let missing_purposes = rules.missing_purposes();
+            warnings.retain(|warning| !warning.place.file.is_empty() || !missing_purposes.contains(warning));
             proofs.check(&rules)
         });
         let faults = checked.err().filter(|_| !sources.is_empty()).unwrap_or_default().diagnostics;

@@ -21,8 +21,8 @@ pub(super) fn episode(site: &mut Site) -> Vec<Event> {
     for label in 0..rng.usize(1..=3) {
         let edit = match rng.u32(..6) {
             0 => RuleEditsEvent::Slip { seed: rng.u32(..) },
-            1 => RuleEditsEvent::AddLine { line: new_line(label, &actions, rng) },
-            _ => RuleEditsEvent::AddLine { line: shortcut(label, rng) },
+            1 => RuleEditsEvent::AddLine { line: new_line(label, &actions, rng), ran_before: false },
+            _ => RuleEditsEvent::AddLine { line: shortcut(label, rng), ran_before: false },
         };
         let hosts = some_hosts(site.hosts.len(), rng);
         events.push(Event::RuleEdits(RuleEditsEvent::Label { key: format!("m{label}"), hosts }));

@@ -3,6 +3,7 @@
 
 mod calls_home;
 mod draw;
+mod proofs;
 mod runbook;
 
 use std::time::Duration;
@@ -56,6 +57,7 @@ impl Topic for RuleEdits {
 
     async fn judge(&self, site: &mut Site, _shown: &Shown) -> Result<()> {
         calls_home::judge(site);
+        proofs::judge(site);
         Ok(())
     }
 
@@ -69,18 +71,22 @@ pub(super) async fn happen(site: &mut Site, event: &RuleEditsEvent) -> Result<()
     match event {
         RuleEditsEvent::TakeBack => take_back(site).await,
         _ if site.controller.database.is_killed() => Ok(()),
-        RuleEditsEvent::AddLine { line } => edit(site, |pack| pack.add_line(line)).await,
-        RuleEditsEvent::Slip { seed } => edit(site, |pack| pack.slip(&mut Rng::with_seed((*seed).into()))).await,
+        RuleEditsEvent::AddLine { line, ran_before } => edit(site, *ran_before, |pack| pack.add_line(line)).await,
+        RuleEditsEvent::Slip { seed } => edit(site, false, |pack| pack.slip(&mut Rng::with_seed((*seed).into()))).await,
         RuleEditsEvent::Label { key, hosts } => label(site, key, hosts).await,
     }
 }
 
-async fn edit(site: &mut Site, change: impl FnOnce(&mut Edited)) -> Result<()> {
+async fn edit(site: &mut Site, ran_before: bool, change: impl FnOnce(&mut Edited)) -> Result<()> {
     let files = site.world.rule_edits.files.as_ref().unwrap_or(&site.setup.packs[0].files).clone();
     let mut edited = Edited { files, mistakes: Vec::new() };
     change(&mut edited);
     let Some(mistake) = edited.mistakes.first() else { return Ok(()) };
     site.say(&format!("an operator writes: {mistake}"), "");
+    if ran_before {
+        site.world.rule_edits.has_run_unproved_pack = true;
+        site.record_as_run_before(&edited.files).await;
+    }
     if site.apply_edited(&edited.files).await? {
         site.world.rule_edits.files = Some(edited.files);
         site.world.rule_edits.noticed_at = site.clock.elapsed() + UNNOTICED;
