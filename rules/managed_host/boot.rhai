@@ -13,7 +13,16 @@ fn runs_for_tenant(h) {
     h.instance.present
         && !h.instance.deletion_requested
         && !h.host.use_admin_network
-        && (h.state.path in ["Assigned/Ready", "Assigned/Failed"] || h.state.path.within("Assigned/NetworkConfigUpdate"))
+        && (is_in_tenants_state(h) || is_undisturbed_tenancy(h))
+}
+
+fn is_in_tenants_state(h) {
+    h.state.path in ["Assigned/Ready", "Assigned/Failed"] || h.state.path.within("Assigned/NetworkConfigUpdate")
+}
+
+// A site's own states need no line here: a tenant keeps its system until a request takes the host away.
+fn is_undisturbed_tenancy(h) {
+    h.tenancy.in_use && h.tenancy.consent == "nothing"
 }
 
 // These states end with the restart into the tenant's system. A host can ask before that move is stored, and would then

@@ -3,7 +3,7 @@
 
 // The two exceptions: a release skips all checks, and a boot into custom iPXE those of health.
 never("An instance goes on before its DPUs run its network")
-    .enters("Assigned/WaitingForRebootToReady")
+    .enters(["Assigned/WaitingForRebootToReady", "Assigned/Ready"])
     .when(|h| h.state.path == "Assigned/WaitingForNetworkConfig" && !h.instance.deletion_requested)
     .when(|h| h.host.associated_dpus > 0)
     .unless(|h| all_dpus_have_acknowledged(h) && h.dpus.all(|d| !d.required_by_instance || runs_instance_network(h, d)));

@@ -47,6 +47,12 @@ cases:
   - name: a restart during a network update
     facts: { state.path: Assigned/NetworkConfigUpdate/WaitingForConfigSynced, instance.present: true }
     expect: { boots: disk }
+  - name: a tenant keeps its system in any state
+    facts: { state.path: Maintenance, instance.present: true, tenancy.in_use: true }
+    expect: { boots: disk }
+  - name: until a request takes the host away
+    facts: { state.path: Maintenance, instance.present: true, tenancy.in_use: true, tenancy.consent: interruptions }
+    expect: { boots: discovery }
   - name: a failed host keeps its tenant's disk as it is
     facts: { state.path: Assigned/Failed, instance.present: true, instance.install_pending: true }
     expect: { boots: disk }

@@ -7,6 +7,7 @@ pub(crate) mod decision;
 pub(crate) mod diagnostic;
 pub(crate) mod expr;
 pub(crate) mod guard;
+pub(crate) mod harm;
 pub(crate) mod health;
 pub(crate) mod invariant;
 pub(crate) mod limits;

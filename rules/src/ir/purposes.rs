@@ -28,10 +28,24 @@ impl Purposes {
         self.patterns(purpose).any(|pattern| purpose.matches(pattern, name))
     }
 
+    /// True if the name has the purpose, or would have it by default. So no declaration takes a protection away.
+    pub(crate) fn includes_with_defaults(&self, purpose: Purpose, name: &str) -> bool {
+        self.includes(purpose, name) || purpose.is_default_of(name)
+    }
+
     /// True if a host or its DPUs are updated in this state.
     #[must_use]
     pub fn is_update(&self, state: &str) -> bool {
         self.includes(Purpose::HostUpdate, state) || self.includes(Purpose::DpuUpdate, state)
+    }
+
+    /// True if no tenant can get a host in this state, whatever its arms would do for an instance. Otherwise a rule that
+    /// only hosts without an instance wait at would put them on offer in the middle of this work.
+    #[must_use]
+    pub fn keeps_tenants_off(&self, state: &str) -> bool {
+        let work =
+            [Purpose::PhaseSetup, Purpose::HostUpdate, Purpose::DpuUpdate, Purpose::Decommissioning, Purpose::Deletion];
+        !self.includes(Purpose::Free, state) && work.into_iter().any(|purpose| self.includes(purpose, state))
     }
 
     /// Returns all purposes of a state.

@@ -5,7 +5,7 @@
 //! that opened them, and a line that begins with an operator four deeper than the line it continues.
 
 /// Verbs that modify the one before them.
-const MODIFIERS: [&str; 17] = [
+const MODIFIERS: [&str; 19] = [
     "when",
     "unless",
     "does",
@@ -20,6 +20,8 @@ const MODIFIERS: [&str; 17] = [
     "note",
     "cause",
     "clears_failure",
+    "may_interrupt",
+    "may_retire",
     "or_fail",
     "unclassified_when",
     "or_alert",

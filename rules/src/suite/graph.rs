@@ -232,6 +232,8 @@ fn records(arm: &Arm) -> Vec<String> {
     }));
     words.extend(arm.cause.iter().map(|cause| format!("records {cause}")));
     words.extend(arm.clears_failure.then(|| "clears the failure".to_owned()));
+    words.extend(arm.may_interrupt.iter().map(|why| format!("may interrupt tenants ({why})")));
+    words.extend(arm.may_retire.iter().map(|why| format!("may retire free hosts ({why})")));
     words
 }
 

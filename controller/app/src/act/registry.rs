@@ -1,5 +1,7 @@
 //! The one table of actions: what each does, its impact on a tenant, its arguments, what shows that it has happened,
 //! its time limit, its backoff, and the facts that it makes stale. The rest of this crate reads it here.
+//!
+//! [`rules::Deed`] refines the impact, for example of actions that open a host or that an update may use.
 
 #[cfg(test)]
 mod tests;
@@ -31,8 +33,6 @@ pub struct ActionSpec {
     pub kind: Kind,
     /// What it does to a tenant who runs on the host.
     pub impact: Impact,
-    /// The work that it is a part of, if it destroys.
-    pub(crate) part_of: Work,
     /// Its arguments. A service gets whichever the pack declares.
     arguments: &'static [KnownArgument],
     /// What shows that it has happened when its result is unknown.
@@ -64,23 +64,12 @@ pub enum Kind {
     Nothing,
 }
 
-/// Work that a tenant can ask for, and that needs actions which destroy.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Work {
-    /// The end of the instance, which allows all of them.
-    Release,
-    DpuInstallation,
-    /// Setting the host up for its tenant: at first, and after an update or for a reinstallation.
-    Setup,
-}
-
 impl ActionSpec {
     const fn new(name: &'static str, impact: Impact, kind: Kind) -> Self {
         Self {
             name,
             kind,
             impact,
-            part_of: Work::Release,
             arguments: &[],
             evidence: Evidence::None,
             limit: Duration::from_secs(60),
@@ -101,10 +90,6 @@ impl ActionSpec {
 
     const fn learns(self, learns: &'static [FactId]) -> Self {
         Self { learns, ..self }
-    }
-
-    const fn part_of(self, part_of: Work) -> Self {
-        Self { part_of, ..self }
     }
 
     const fn seen_by(self, evidence: Evidence) -> Self {
@@ -261,20 +246,16 @@ const ACTIONS: &[ActionSpec] = &[
         .stales(&[Firmware::at_target, Firmware::component]),
     settings("redfish.reset_uefi_settings", Destroys, SettingsWork::ResetBios)
         .stales(&[Bmc::bios_setup, Bmc::boot_order_set]),
-    settings("redfish.enable_secure_boot", Destroys, SettingsWork::SecureBoot(true))
-        .part_of(Work::Setup)
-        .stales(&[Dpu::secure_boot]),
-    settings("redfish.disable_secure_boot", Destroys, SettingsWork::SecureBoot(false))
-        .part_of(Work::Setup)
-        .stales(&[Dpu::secure_boot]),
-    settings("redfish.boot_once_uefi_http", Destroys, SettingsWork::BootOnceUefiHttp).part_of(Work::DpuInstallation),
+    settings("redfish.enable_secure_boot", Destroys, SettingsWork::SecureBoot(true)).stales(&[Dpu::secure_boot]),
+    settings("redfish.disable_secure_boot", Destroys, SettingsWork::SecureBoot(false)).stales(&[Dpu::secure_boot]),
+    settings("redfish.boot_once_uefi_http", Destroys, SettingsWork::BootOnceUefiHttp),
     settings("redfish.set_boot_order", Harmless, SettingsWork::BootOrder).takes(ORDER).stales(&[
         Bmc::boot_order_set,
         Bmc::boot_order_job,
         Bmc::boot_order_job_state,
     ]),
     // It clears the TPM, with the keys that a tenant has sealed in it.
-    settings("redfish.machine_setup", Destroys, SettingsWork::MachineSetup).part_of(Work::Setup).stales(&[
+    settings("redfish.machine_setup", Destroys, SettingsWork::MachineSetup).stales(&[
         Bmc::bios_setup,
         Bmc::bios_job,
         Bmc::bios_job_state,
@@ -305,8 +286,8 @@ const ACTIONS: &[ActionSpec] = &[
         .seen_by(Evidence::StorageJob)
         .again_after(10)
         .stales(BOSS),
-    install("redfish.install_dpu_os", Destroys).part_of(Work::DpuInstallation),
-    install_bundle("redfish.install_dpu_bundle", Destroys).part_of(Work::DpuInstallation),
+    install("redfish.install_dpu_os", Destroys),
+    install_bundle("redfish.install_dpu_bundle", Destroys),
     install("redfish.install_preingestion_dpu_os", Destroys),
     settings("redfish.restore_bmc_credentials", Harmless, SettingsWork::RestoreLogin).again_after(10),
     service("redfish.upload_platform_certificate", Harmless)
@@ -345,18 +326,14 @@ const ACTIONS: &[ActionSpec] = &[
     service("nvlink.attach", Harmless).stales(&[Instance::nvlink_synced]),
     service("nvlink.detach", Destroys),
     service("dpf.register", Destroys)
-        .part_of(Work::DpuInstallation)
         .stales(&[Host::dpf_registration, Host::dpf_node_labels_current])
         .learns(&[Dpu::dpf_phase, Dpu::dpf_detail]),
-    service("dpf.reprovision", Destroys)
-        .part_of(Work::DpuInstallation)
-        .stales(&[Dpu::dpf_phase])
-        .learns(&[Dpu::dpf_detail]),
+    service("dpf.reprovision", Destroys).stales(&[Dpu::dpf_phase]).learns(&[Dpu::dpf_detail]),
     service("dpf.delete", Destroys).learns(&[Dpu::dpf_phase, Dpu::dpf_detail]),
     service("dpf.acknowledge_reboot", Interrupts)
         .stales(&[Dpu::dpf_reboot_wanted])
         .learns(&[Dpu::dpf_phase, Dpu::dpf_detail]),
-    service("dpf.release_hold", Destroys).part_of(Work::DpuInstallation).learns(&[Dpu::dpf_held]),
+    service("dpf.release_hold", Destroys).learns(&[Dpu::dpf_held]),
     service("attestation.start_spdm", Harmless).stales(&[Attestation::spdm]),
     // The host may have been measured in this boot already, so the order makes nothing stale.
     service("attestation.measure", Harmless).within(4 * HOUR).learns(MEASUREMENT),

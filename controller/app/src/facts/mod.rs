@@ -24,12 +24,12 @@ use fleet::{FindingId, HostRecord, infiniband::Standing};
 use types::Timestamp;
 
 use self::findings::Findings;
-use crate::{act, supernics::Locks};
+use crate::{act, interlocks::tenancy_facts, supernics::Locks};
 
 pub use compact::compact;
 pub(crate) use decommission::{pending_macs, unknown_macs};
 pub(crate) use findings::finding_of;
-pub(crate) use hardware::{is_cleaning_due, serial_mismatch, with_hardware_faults};
+pub(crate) use hardware::{serial_mismatch, with_hardware_faults};
 pub(crate) use installation::{agent_relays_boots, boots_without_dpus, is_boot_interface};
 pub use kinds::Signature;
 pub(crate) use kinds::{EVENTS, REQUESTS};
@@ -84,7 +84,7 @@ pub fn snapshot(record: &HostRecord, site: &rules::Site, now: Timestamp) -> rule
     evidence::add_run(record, &mut validation);
     let hardware = hardware::hardware(record, site, &mut validation);
     let locks = Locks::of(record);
-    rules::Snapshot {
+    let mut snapshot = rules::Snapshot {
         id: record.host.id.to_string(),
         now: now.micros(),
         state: rules::State {
@@ -105,6 +105,7 @@ pub fn snapshot(record: &HostRecord, site: &rules::Site, now: Timestamp) -> rule
         bmc: machines::bmc(&found),
         dpus,
         instance,
+        tenancy: rules::Tenancy::default(),
         requests,
         failure: machines::failure(record),
         validation,
@@ -118,5 +119,7 @@ pub fn snapshot(record: &HostRecord, site: &rules::Site, now: Timestamp) -> rule
         credentials: machines::credentials(&found),
         health: machines::host_health(record),
         site: site.at(now.micros()),
-    }
+    };
+    snapshot.tenancy = tenancy_facts(record, &snapshot);
+    snapshot
 }

@@ -59,7 +59,7 @@ use crate::{
     change::ChangeContext,
     driver::{Driver, Needs, PassError, Schedule},
     facts,
-    interlocks::{Unreadable, is_declared_in_use, is_undisturbed, unknown_tenant_risk},
+    interlocks::{Unreadable, unknown_tenant_risk},
     rule_packs::RulePacks,
 };
 
@@ -267,7 +267,7 @@ impl Infiniband {
         let is_member = match rules.is_infiniband_member(&snapshot) {
             Some(true) => true,
             // No rule can take InfiniBand from a tenant who is using the host.
-            Some(false) => was_member && is_undisturbed(record, is_declared_in_use(&rules, &snapshot)),
+            Some(false) => was_member && rules.is_undisturbed(&snapshot),
             // The rules give no answer, so the host stays as it is.
             None => was_member,
         };

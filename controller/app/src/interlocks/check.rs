@@ -9,11 +9,11 @@
 //!
 //! **Steps.** The first objection is the one that operators see.
 //!
-//! 1. A change of records alone, and a deletion that an operator has forced, are always permitted.
+//! 1. A harmless change of records, and a deletion that an operator has forced, are always permitted.
 //! 2. `database`: a finding cannot be read, or the host may have an unknown tenant. This comes first, because all
 //!    later steps trust the database.
-//! 3. `tenant`: the intent takes data or the host from a tenant, and nobody has asked for that.
-//! 4. `wipe`: the intent gives a tenant a host whose disks are not wiped.
+//! 3. `tenant`: the intent is a [`Harm`] to a tenant, to the admin network or to somebody's request.
+//! 4. `wipe`: the intent gives a tenant a host whose disks are not wiped, or takes such a host out of the site.
 //! 5. `budget`: the intent interrupts a tenant unasked, and such interruptions have been stopped.
 //! 6. Just after the controller's start, the host waits for its primary DPU. That wait ends by itself.
 //! 7. `machine`: a BMC may be another machine's. This comes last, because the caller answers it by reading the BMC,
@@ -22,21 +22,18 @@
 use std::time::Duration;
 
 use fleet::{HostRecord, Interruptions, RequestKind};
-use rules::{RuleSet, Snapshot};
+use rules::{Consent, Deed, Harm, RuleSet, Snapshot};
 use store::Store;
 use types::Timestamp;
 
 use super::{
-    hold::{Cause, Hold},
-    intent::{Effect, Intent},
+    hold::{Cause, Hold, Interlock},
+    intent::Intent,
     pass::OperatorPass,
-    tenancy::{
-        Consent, consent, instance_request, is_declared_in_use, is_handed_over, is_undisturbed, unreleased_instance,
-        was_being_handed_over,
-    },
+    tenancy::{instance_request, unreleased_instance, was_being_handed_over},
     unknown_tenant::{has_reported_since, unknown_tenant_risk},
 };
-use crate::{act::Work, bmc_identity};
+use crate::bmc_identity;
 
 /// An interruption that was counted and has failed may be tried again for this long without being counted again.
 const RETRY_WINDOW: Duration = Duration::from_secs(3600);
@@ -50,8 +47,10 @@ const LOOP_WINDOW: Duration = Duration::from_secs(600);
 const MAX_OVERTAKING: usize = 2;
 
 /// What the interlocks need to know beside a host's record.
-#[derive(Debug, Clone, Default)]
-pub(crate) struct Circumstances {
+#[derive(Debug, Clone)]
+pub(crate) struct Circumstances<'a> {
+    rules: &'a RuleSet,
+    snapshot: &'a Snapshot,
     now: Timestamp,
     /// When the database began empty, unless the site has been declared new.
     undeclared_since: Option<Timestamp>,
@@ -63,12 +62,6 @@ pub(crate) struct Circumstances {
     interruptions: Interruptions,
     /// Without this, no host waits for its DPUs.
     start: Option<ControllerStart>,
-    /// The host's disks may have something on them that is not its instance's.
-    is_unwiped: bool,
-    /// The instance's configuration or a request has an installation due.
-    is_installation_due: bool,
-    /// The pack declares that a tenant uses a host in this state.
-    is_declared_in_use: bool,
 }
 
 /// The time after a start of the controller in which DPUs can contradict the database.
@@ -80,22 +73,19 @@ struct ControllerStart {
     dpu_wait: Duration,
 }
 
-impl Circumstances {
-    /// Returns a host's circumstances. The pack contributes its states for `in_use`, and whether it has `boots` lines.
+impl<'a> Circumstances<'a> {
+    /// Returns a host's circumstances. The pack contributes the purposes of its states.
     /// Rust establishes the other facts, and no rule can set them.
-    pub(crate) fn for_host(store: &Store, rules: &RuleSet, snapshot: &Snapshot) -> Self {
-        let Snapshot { host, instance, site, .. } = snapshot;
+    pub(crate) fn for_host(store: &Store, rules: &'a RuleSet, snapshot: &'a Snapshot) -> Self {
         Self {
+            rules,
+            snapshot,
             now: Timestamp::from_micros(snapshot.now),
             undeclared_since: store.undeclared_since(),
             restored_at: store.last_restored_at(),
             unknown_tenant_at: store.unknown_tenant_at(),
             interruptions: store.interruptions(),
             start: None,
-            // Without `boots` lines, the boot service has no image to wipe a new host with.
-            is_unwiped: host.cleaning_due || (host.is_new && site.boot_service && rules.declares_boots()),
-            is_installation_due: instance.install_pending || instance.custom_ipxe_requested,
-            is_declared_in_use: is_declared_in_use(rules, snapshot),
         }
     }
 
@@ -134,9 +124,14 @@ impl Refusal {
 }
 
 /// Decides whether the rules may do this to the host now.
-pub(crate) fn check(record: &HostRecord, intent: &Intent, circumstances: &Circumstances) -> Result<Permitted, Refusal> {
-    let is_forced_deletion = intent.effect == Effect::Deletes && record.request(RequestKind::ForceDelete).is_some();
-    if intent.effect == Effect::Records || is_forced_deletion {
+pub(crate) fn check(
+    record: &HostRecord,
+    intent: &Intent,
+    circumstances: &Circumstances<'_>,
+) -> Result<Permitted, Refusal> {
+    let is_forced_deletion = intent.deed == Deed::Deletes && record.request(RequestKind::ForceDelete).is_some();
+    let harm = forbidden_harm(intent, circumstances);
+    if is_forced_deletion || (!intent.changes_machines && harm.is_none()) {
         return Ok(Permitted::Freely);
     }
     if let Some(hold) = Hold::for_unreadable_finding(record) {
@@ -147,11 +142,8 @@ pub(crate) fn check(record: &HostRecord, intent: &Intent, circumstances: &Circum
         return held(cause);
     }
     let has_pass = OperatorPass::covers(record, intent, circumstances.now);
-    if !has_pass && harms_tenant_unasked(record, intent, circumstances) {
-        return held(Cause::Unrequested);
-    }
-    if hands_over_unwiped(record, intent, circumstances) {
-        return held(Cause::Unwiped);
+    if !has_pass && let Some(harm) = harm {
+        return held(Cause::Harm(harm));
     }
     let needs_budget = !has_pass
         && interrupts_unasked(record, intent, circumstances)
@@ -169,47 +161,35 @@ pub(crate) fn check(record: &HostRecord, intent: &Intent, circumstances: &Circum
 }
 
 /// Returns the hold of the interlock `tenant` on something that the rules would do later. Other refusals are ignored.
-pub(crate) fn tenant_hold(record: &HostRecord, intent: &Intent, circumstances: &Circumstances) -> Option<Hold> {
+pub(crate) fn tenant_hold(record: &HostRecord, intent: &Intent, circumstances: &Circumstances<'_>) -> Option<Hold> {
     match check(record, intent, circumstances) {
-        Err(Refusal::Held(hold)) if hold.cause == Cause::Unrequested => Some(hold),
+        Err(Refusal::Held(hold)) if hold.interlock() == Interlock::Tenant => Some(hold),
         _ => None,
     }
 }
 
-/// True if the intent takes data or the host from a tenant, and no request agrees to that. A release agrees to all.
-fn harms_tenant_unasked(record: &HostRecord, intent: &Intent, circumstances: &Circumstances) -> bool {
-    if unreleased_instance(record).is_none() {
-        return false;
-    }
-    match intent.effect {
-        Effect::Releases | Effect::Deletes => true,
-        Effect::Destroys(Work::Release) => is_handed_over(record),
-        Effect::Destroys(Work::DpuInstallation) => is_handed_over(record) && consent(record) < Consent::DpuInstallation,
-        Effect::BootsInstaller => is_handed_over(record) && !circumstances.is_installation_due,
-        Effect::Destroys(Work::Setup) | Effect::BootsDiscovery => {
-            is_undisturbed(record, circumstances.is_declared_in_use)
-        }
-        Effect::Records | Effect::Changes | Effect::HandsOver | Effect::Interrupts => false,
+/// Returns the harm that the intent would do, unless a budget or an exemption covers it.
+fn forbidden_harm(intent: &Intent, circumstances: &Circumstances<'_>) -> Option<Harm> {
+    match circumstances.rules.harm(intent.deed, circumstances.snapshot)? {
+        Harm::InterruptsTenant | Harm::RetiresFreeHost => None,
+        harm if harm.is_interruption() && !intent.counts_against_budget => None,
+        harm => Some(harm),
     }
 }
 
-/// True if the intent gives a tenant its first access to a host whose disks are not wiped.
-fn hands_over_unwiped(record: &HostRecord, intent: &Intent, circumstances: &Circumstances) -> bool {
-    // A released instance goes to nobody, and the rules take it through its tenant's network to end it.
-    let is_released = record.instance.as_ref().is_some_and(|instance| instance.deletion_requested_at.is_some());
-    intent.effect == Effect::HandsOver && circumstances.is_unwiped && !is_handed_over(record) && !is_released
-}
-
-/// True if the intent interrupts a tenant, and neither a request nor a running installation explains that.
-fn interrupts_unasked(record: &HostRecord, intent: &Intent, circumstances: &Circumstances) -> bool {
-    if intent.effect != Effect::Interrupts || !intent.counts_against_budget {
+/// True if the intent interrupts a tenant, and neither a request nor a running installation explains that. This is
+/// [`Harm::InterruptsTenant`], where each request is good for one interruption only.
+fn interrupts_unasked(record: &HostRecord, intent: &Intent, circumstances: &Circumstances<'_>) -> bool {
+    if intent.deed != Deed::Interrupts || !intent.counts_against_budget {
         return false;
     }
     if is_interruption_loop(record, intent, circumstances.now) {
         return true;
     }
-    let may_be_in_use = is_undisturbed(record, circumstances.is_declared_in_use)
-        || circumstances.restored_at.is_some_and(|at| was_being_handed_over(record, at));
+    let Circumstances { rules, snapshot, restored_at, .. } = circumstances;
+    let may_have_begun = restored_at.is_some_and(|at| was_being_handed_over(record, at));
+    let may_be_in_use =
+        rules.is_undisturbed(snapshot) || (may_have_begun && snapshot.tenancy.consent == Consent::Nothing);
     if !may_be_in_use {
         return false;
     }
@@ -236,7 +216,7 @@ fn has_unused_request(record: &HostRecord, intent: &Intent) -> bool {
 }
 
 /// True if the interruption was counted when it was first tried in this state, and has not happened since.
-fn is_already_counted(record: &HostRecord, intent: &Intent, circumstances: &Circumstances) -> bool {
+fn is_already_counted(record: &HostRecord, intent: &Intent, circumstances: &Circumstances<'_>) -> bool {
     circumstances.interruptions.allowed.iter().any(|counted| {
         counted.host == record.host.id.as_str()
             && counted.state_version == record.life.version
@@ -247,7 +227,7 @@ fn is_already_counted(record: &HostRecord, intent: &Intent, circumstances: &Circ
 
 /// True while the host's primary DPU still has time for its first report. Only that report can show that the database
 /// is an old copy, or that a host which was just added has a tenant.
-fn awaits_dpus(record: &HostRecord, circumstances: &Circumstances) -> bool {
+fn awaits_dpus(record: &HostRecord, circumstances: &Circumstances<'_>) -> bool {
     let Some(start) = circumstances.start else { return false };
     if record.dpus.is_empty() {
         return false;

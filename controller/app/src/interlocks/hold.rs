@@ -15,6 +15,7 @@ use std::fmt;
 
 use fleet::{HostRecord, Outcome};
 use proto::site;
+use rules::Harm;
 
 use super::{tenancy::Tenancy, unreadable::Unreadable};
 
@@ -32,11 +33,18 @@ pub enum Interlock {
     Budget,
     /// Is every disk wiped since the last tenant?
     Wipe,
+    /// How many hosts have the rules decommissioned, deleted or reset lately without a request?
+    Fleet,
 }
 
 impl Interlock {
-    /// Every interlock.
+    /// The interlocks of release 0.4.0. [`Self::all`] has every one.
     pub const ALL: [Self; 5] = [Self::Tenant, Self::Database, Self::Machine, Self::Budget, Self::Wipe];
+
+    /// Returns every interlock.
+    pub fn all() -> impl Iterator<Item = Self> {
+        Self::ALL.into_iter().chain([Self::Fleet])
+    }
 
     /// Returns the name that commands and metrics use.
     #[must_use]
@@ -47,21 +55,22 @@ impl Interlock {
             Self::Machine => "machine",
             Self::Budget => "budget",
             Self::Wipe => "wipe",
+            Self::Fleet => "fleet",
         }
     }
 
     /// The interlock with this name.
     #[must_use]
     pub fn named(name: &str) -> Option<Self> {
-        Self::ALL.into_iter().find(|interlock| interlock.name() == name)
+        Self::all().find(|interlock| interlock.name() == name)
     }
 }
 
 /// What an interlock has found.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Cause {
-    /// Neither the tenant nor an operator has asked for the action.
-    Unrequested,
+    /// The action would do this harm.
+    Harm(Harm),
     /// The DPU with this name runs a version that the site never assigned.
     Fenced(String),
     /// The primary DPU has not reported since the database was restored.
@@ -74,8 +83,8 @@ pub(crate) enum Cause {
     OtherMachine(String),
     /// The rules have used up their interruptions.
     BudgetUsedUp,
-    /// A disk may have the data of a former tenant or owner.
-    Unwiped,
+    /// The rules have used up their retirements.
+    TooManyRetired,
 }
 
 /// An action that is held back.
@@ -98,11 +107,11 @@ impl Hold {
     /// Returns the interlock that the cause belongs to.
     pub(crate) fn interlock(&self) -> Interlock {
         match self.cause {
-            Cause::Unrequested => Interlock::Tenant,
+            Cause::Harm(harm) => Interlock::named(harm.interlock()).unwrap_or(Interlock::Tenant),
             Cause::Fenced(_) | Cause::Restored | Cause::EmptyStart | Cause::Unreadable(_) => Interlock::Database,
             Cause::OtherMachine(_) => Interlock::Machine,
+            Cause::TooManyRetired => Interlock::Fleet,
             Cause::BudgetUsedUp => Interlock::Budget,
-            Cause::Unwiped => Interlock::Wipe,
         }
     }
 
@@ -119,7 +128,22 @@ impl Hold {
         let was_moved = matches!(Tenancy::for_host(record), Ok(Some(tenancy)) if tenancy.state != record.life.state);
         let back = if was_moved { format!(" and run `sitectl interlock return {host}`") } else { String::new() };
         let why = match &self.cause {
-            Cause::Unrequested => {
+            Cause::Harm(Harm::HandsOverUnwiped) => {
+                format!("a disk is not wiped since its last use. {pass} waives the wipe")
+            }
+            Cause::Harm(Harm::LeavesUnwiped) => format!(
+                "the host would leave the site with a disk that is not wiped. Correct the rules; {pass} waives the wipe"
+            ),
+            Cause::Harm(Harm::DropsRequest) => {
+                "that would drop somebody's request or health report. Correct the rules, or withdraw it".to_owned()
+            }
+            Cause::Harm(harm) if record.instance.is_none() => {
+                format!("that would {}. Correct the rules", harm.consequence())
+            }
+            Cause::Harm(harm @ (Harm::ExposesAdminNetwork | Harm::SkipsHandOver)) => {
+                format!("that would {}. Correct the rules{back}; {pass} lets it through once", harm.consequence())
+            }
+            Cause::Harm(_) => {
                 let tenant = record.instance.as_ref().map_or("a tenant", |instance| instance.tenant.as_str());
                 format!(
                     "{tenant} has this host, and nobody has asked for that. Correct the rules{back}; {pass} lets it \
@@ -144,11 +168,14 @@ impl Hold {
             ),
             Cause::Unreadable(description) => description.clone(),
             Cause::OtherMachine(doubt) => format!("{doubt}. Correct the BMC's address; {pass} says that it is right"),
+            Cause::TooManyRetired => format!(
+                "that cannot be undone, nobody has asked for it, and the rules have used up their budget. Correct them. \
+                 Then `sitectl interlock resume` gives them a new budget; {pass} lets this host through"
+            ),
             Cause::BudgetUsedUp => format!(
                 "the rules have interrupted too many tenants unasked. Correct them{back}. Then `sitectl interlock \
                  resume` gives them a new budget; {pass} lets it through once"
             ),
-            Cause::Unwiped => format!("a disk is not wiped since its last use. {pass} waives the wipe"),
         };
         format!("Interlock `{interlock}` holds {}: {why}", self.action)
     }
@@ -182,7 +209,7 @@ impl<'a> Held<'a> {
         self.interlock
     }
 
-    /// What is held back: an action, `boots discovery`, `boots installer`, `delete` or `decisions`.
+    /// What is held back: an action, `boots` with its target, `hand-over`, `decommission`, `delete` or `decisions`.
     #[must_use]
     pub fn action(&self) -> &'a str {
         self.action

@@ -9,57 +9,29 @@
 //! **Steps.**
 //!
 //! 1. Each way to change a host has a constructor of [`Intent`]: actions, orders, boots, the deletion and the relock.
-//! 2. The constructor settles the [`Effect`], the BMCs that are called, and whether the budget applies.
+//! 2. The constructor settles the [`Deed`], the BMCs that are called, and whether the budget applies.
 //! 3. The checks look the intent up in the host's journal, to tell whether a pass or a request is used up.
 
 use std::time::Duration;
 
 use fleet::{ActionStatus, FindingId, HostRecord};
 use proto::MachineId;
-use rules::{Action, BootTarget, Impact, RuleSet, ScoutTask};
+use rules::{Action, Argument, BootTarget, Deed, Deeds, Impact, RuleSet, ScoutTask};
 use types::Timestamp;
 
-use crate::act::{self, ActionSpec, JournalEntry, Kind, Rows, Step, Work};
+use crate::act::{self, ActionSpec, JournalEntry, Kind, Step};
 
 /// A restart that did not happen may be repeated within this time without counting against the budget.
 const REPEAT_WINDOW: Duration = Duration::from_secs(30 * 60);
 
-/// What an intent would do.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Effect {
-    /// Only the site's records change.
-    Records,
-    /// A machine changes in a way that no tenant notices.
-    Changes,
-    /// The host goes onto its tenant's network.
-    HandsOver,
-    /// A tenant loses the host for a while, as in a restart, and keeps its data.
-    Interrupts,
-    /// The host boots the discovery image instead of the system on its disk.
-    BootsDiscovery,
-    /// The host boots the installer, which overwrites its system disk.
-    BootsInstaller,
-    /// Data or settings are destroyed, as a part of this work.
-    Destroys(Work),
-    /// The instance ends.
-    Releases,
-    /// The host's records are deleted, with its instance.
-    Deletes,
-}
-
-impl Effect {
-    /// True if this effect on a tenant's host needs a request. The budget of interruptions never covers it.
-    pub(crate) fn needs_request(self) -> bool {
-        !matches!(self, Self::Records | Self::Changes | Self::HandsOver | Self::Interrupts)
-    }
-}
-
 /// One thing that the rules want to do.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Intent {
-    /// An action's name, `boots discovery`, `boots installer` or `delete`.
+    /// An action's name, `boots` with its target, `hand-over`, `decommission` or `delete`.
     pub(crate) name: &'static str,
-    pub(crate) effect: Effect,
+    pub(crate) deed: Deed,
+    /// False if no machine is changed. Then only a harm holds the intent back.
+    pub(super) changes_machines: bool,
     /// The machines whose BMCs are called. The interlock `machine` checks their identity.
     pub(crate) bmcs: Vec<MachineId>,
     /// False if the intent is exempt from the budget of interruptions.
@@ -72,26 +44,35 @@ impl Intent {
     /// Describes an action in one step of a decision.
     pub(crate) fn action(
         record: &HostRecord,
-        rules: &RuleSet,
+        deeds: &Deeds<'_>,
         spec: &ActionSpec,
         action: &Action,
         step: &Step,
         now: Timestamp,
     ) -> Self {
-        let effect = effect(spec, rules);
+        let mut deed = deeds.of_action(action, spec.impact);
+        if deed == Deed::RemovesForeignReport && !has_report(record, action) {
+            deed = Deed::Harmless;
+        }
+        let changes_machines = match spec.kind {
+            _ if matches!(deed, Deed::Interrupts | Deed::Destroys) => true,
+            Kind::Rows(rows) => rows.reaches_machines(),
+            Kind::Nothing => false,
+            Kind::Bmc(_) | Kind::BmcThenRows(..) | Kind::Service => true,
+        };
         let bmcs = match spec.kind {
             Kind::Bmc(remote) | Kind::BmcThenRows(remote, _) => remote.machines(record, action),
             // The service calls the BMCs that its work order names.
-            Kind::Service if effect != Effect::Changes => act::machines(record, action),
+            Kind::Service if deed != Deed::Harmless => act::machines(record, action),
             Kind::Service | Kind::Rows(_) | Kind::Nothing => Vec::new(),
         };
         let counts_against_budget = step.is_move() || !repeats_restart(record, spec.name, &bmcs, now);
-        Self { name: spec.name, effect, bmcs, counts_against_budget, step: step.to_string() }
+        Self { name: spec.name, deed, changes_machines, bmcs, counts_against_budget, step: step.to_string() }
     }
 
     /// Describes a work order that a service takes. The order was counted against the budget when it was offered.
     pub(crate) fn order(rules: &RuleSet, spec: &ActionSpec) -> Self {
-        Self::new(spec.name, effect(spec, rules))
+        Self::new(spec.name, Deed::of_work(rules, spec.name, spec.impact))
     }
 
     /// Describes an order for the discovery image.
@@ -99,27 +80,58 @@ impl Intent {
         act::spec_of_task(task).map(|spec| Self::order(rules, spec))
     }
 
-    /// Describes a boot script. Returns `None` for a boot from the host's own disk, which is always allowed.
-    pub(crate) fn boot(target: BootTarget) -> Option<Self> {
-        match target {
-            BootTarget::Discovery => Some(Self::new("boots discovery", Effect::BootsDiscovery)),
-            BootTarget::Installer => Some(Self::new("boots installer", Effect::BootsInstaller)),
-            BootTarget::Disk => None,
-        }
+    /// Describes a boot script. A boot from the host's own disk changes nothing.
+    pub(crate) fn boot(target: BootTarget) -> Self {
+        let name = match target {
+            BootTarget::Discovery => "boots discovery",
+            BootTarget::Installer => "boots installer",
+            BootTarget::Disk => "boots disk",
+        };
+        Self { changes_machines: target != BootTarget::Disk, ..Self::new(name, Deed::of_boot(target)) }
+    }
+
+    /// Describes a move to the host's tenant, or out of the site.
+    pub(crate) fn movement(deed: Deed) -> Self {
+        let name = match deed {
+            Deed::Deletes => "delete",
+            Deed::Decommissions => "decommission",
+            _ => "hand-over",
+        };
+        Self { changes_machines: false, ..Self::new(name, deed) }
+    }
+
+    /// Describes an action as a step out of the site, beside what else it does.
+    pub(crate) fn decommissioning_by(action: &Self) -> Self {
+        Self { deed: Deed::Decommissions, ..action.clone() }
     }
 
     /// Describes the deletion of the host's records.
     pub(crate) fn deletion() -> Self {
-        Self::new("delete", Effect::Deletes)
+        Self::new("delete", Deed::Deletes)
     }
 
     /// Describes the lockdown that the controller restores by itself after an action has opened it.
     pub(crate) fn relock(record: &HostRecord) -> Self {
-        Self { bmcs: vec![record.host.id.clone()], ..Self::new("redfish.enable_lockdown", Effect::Changes) }
+        Self { bmcs: vec![record.host.id.clone()], ..Self::new("redfish.enable_lockdown", Deed::Harmless) }
     }
 
-    fn new(name: &'static str, effect: Effect) -> Self {
-        Self { name, effect, bmcs: Vec::new(), counts_against_budget: false, step: String::new() }
+    fn new(name: &'static str, deed: Deed) -> Self {
+        Self { name, deed, changes_machines: true, bmcs: Vec::new(), counts_against_budget: false, step: String::new() }
+    }
+
+    /// True if the intent needs a request on a tenant's host in any state. The budget of interruptions never covers it.
+    pub(crate) fn needs_request(&self) -> bool {
+        matches!(
+            self.deed,
+            Deed::Opens
+                | Deed::SetsUp
+                | Deed::InstallsDpus
+                | Deed::Destroys
+                | Deed::LeavesTenantNetwork { .. }
+                | Deed::Releases
+                | Deed::Decommissions
+                | Deed::Deletes
+        )
     }
 
     /// Returns the journal's lines in which this action was done since `at`. If the intent is an interruption, the lines
@@ -132,7 +144,7 @@ impl Intent {
         let interrupts = |name: &str| act::spec(name).is_some_and(|spec| spec.impact == Impact::Interrupts);
         let done =
             record.actions.iter().filter(move |line| line.status == ActionStatus::Done && line.intended_at >= at);
-        done.filter(move |line| line.name == self.name || (self.effect == Effect::Interrupts && interrupts(&line.name)))
+        done.filter(move |line| line.name == self.name || (self.deed == Deed::Interrupts && interrupts(&line.name)))
     }
 
     /// True if [`Self::done_since`] finds a line.
@@ -146,18 +158,12 @@ impl Intent {
     }
 }
 
-/// Returns an action's effect. A pack can declare a worse impact than the table of actions has, never a milder one.
-fn effect(spec: &ActionSpec, rules: &RuleSet) -> Effect {
-    let impact = spec.impact.max(rules.declared_impact(spec.name));
-    match (spec.rows(), impact) {
-        (Some(Rows::ReleaseInstance), _) => Effect::Releases,
-        (Some(Rows::UseTenantNetwork), _) => Effect::HandsOver,
-        (Some(rows), Impact::Harmless) if !rows.reaches_machines() => Effect::Records,
-        (None, Impact::Harmless) if spec.kind == Kind::Nothing => Effect::Records,
-        (_, Impact::Harmless) => Effect::Changes,
-        (_, Impact::Interrupts) => Effect::Interrupts,
-        _ => Effect::Destroys(spec.part_of),
-    }
+/// True if a machine that the action is for has a health report of the action's `source`.
+fn has_report(record: &HostRecord, action: &Action) -> bool {
+    let Some(Argument::Text(source)) = action.args.get("source") else { return false };
+    let machines = act::machines(record, action);
+    let mut reports = machines.iter().filter_map(|machine| record.health.get(machine)).flatten();
+    reports.any(|stored| stored.report.source == **source)
 }
 
 /// True if the action repeats a restart that none of these machines has carried out, for the first time in this state.

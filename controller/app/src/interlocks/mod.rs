@@ -10,7 +10,7 @@
 //!
 //! 1. The caller describes each action, boot script or order for the discovery image as an [`Intent`].
 //! 2. [`check`] judges the intent by the host's record and its [`Circumstances`]. Both are in memory, and nothing in
-//!    this folder does I/O.
+//!    this folder does I/O. What counts as a [`rules::Harm`] is defined in the rule engine, whose prover uses it too.
 //! 3. If an intent is refused, the reconciler carries out no part of the decision. It stores the [`Hold`] as the
 //!    host's outcome, which operators see as [`Held`].
 //! 4. The host goes on when the cause is gone, or when an operator lets it pass.
@@ -18,26 +18,31 @@
 //! ```text
 //! check            the interlocks, in the order in which they are asked
 //! pass             an action that an operator has let through once
+//! retirement       what cannot be undone on a host, and so needs a request or a budget
 //! intent           what the rules want to do, by its effect on a tenant
 //! unknown_tenant   whether a host may have a tenant that the database does not know
 //! hold             why a host is held, in words and as it is stored
 //! unreadable       stored findings that cannot be read, and what may replace them
 //! tenancy          whether a tenant uses the host, and what has been agreed to
+//! tenant_system    whether a tenant's system may run on the host
 //! ```
 
 mod check;
 mod hold;
 mod intent;
 mod pass;
+mod retirement;
 mod tenancy;
+pub(crate) mod tenant_system;
 mod unknown_tenant;
 mod unreadable;
 
 pub(crate) use check::{Circumstances, Permitted, Refusal, check, tenant_hold};
 pub(crate) use hold::{Cause, Hold};
 pub use hold::{Held, Interlock};
-pub(crate) use intent::{Effect, Intent};
+pub(crate) use intent::Intent;
 pub(crate) use pass::OperatorPass;
-pub(crate) use tenancy::{Tenancy, is_declared_in_use, is_handed_over, is_undisturbed};
+pub(crate) use retirement::Retirement;
+pub(crate) use tenancy::{Tenancy, is_handed_over, tenancy_facts};
 pub(crate) use unknown_tenant::{has_reported_since, is_doubt_settled, unknown_tenant_risk};
 pub(crate) use unreadable::{Repair, Unreadable};

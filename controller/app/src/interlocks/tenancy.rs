@@ -17,21 +17,11 @@
 use fleet::{
     Finding, FindingId, HostRecord, Instance, InstanceId, Request, RequestKind, TypedFinding, UnreadableFinding,
 };
-use rules::{BootTarget, Purpose, RuleSet, Snapshot, StatePath, TenantState};
+use rules::{Consent, Purpose, RuleSet, Snapshot, StatePath};
 use serde::{Deserialize, Serialize};
 use types::Timestamp;
 
-/// What requests have agreed to, until the tenant has the host back. Each level includes the levels before it.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub(super) enum Consent {
-    /// Nobody has asked for anything.
-    Nothing,
-    /// The host may be restarted, and may boot the discovery image.
-    Interruptions,
-    /// The host's DPUs may be installed again.
-    DpuInstallation,
-}
+use super::tenant_system;
 
 /// The record that a tenant has begun to use a host.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -73,18 +63,25 @@ impl Tenancy {
     /// so `snapshot` is called only if the answer depends on it.
     pub(crate) fn due(record: &HostRecord, rules: &RuleSet, snapshot: impl FnOnce() -> Snapshot) -> Option<Self> {
         let instance = unreleased_instance(record)?;
-        let consent = consent_of_open_requests(record);
-        let is_in_use = || is_shown_in_use(record, rules, &snapshot());
         // Only an operator has an unreadable tenancy replaced.
         let Ok(stored) = Self::for_host(record) else { return None };
+        let may_change = match &stored {
+            Some(stored) => stored.consent != Consent::Nothing || !record.requests.is_empty(),
+            None => is_on_tenant_network(record),
+        };
+        if !may_change {
+            return None;
+        }
+        let snapshot = snapshot();
+        let consent = Consent::of_open_requests(&snapshot);
         let Some(stored) = stored else {
-            if is_on_tenant_network(record) && is_in_use() {
+            if rules.shows_in_use(&snapshot) {
                 return Some(Self { instance: instance.id, state: record.life.state.clone(), consent });
             }
             return None;
         };
         // Consent grows at once. It shrinks only when the tenant has the host back.
-        if consent > stored.consent || (consent < stored.consent && is_in_use()) {
+        if consent > stored.consent || (consent < stored.consent && rules.shows_in_use(&snapshot)) {
             return Some(Self { consent, ..stored });
         }
         None
@@ -117,15 +114,32 @@ pub(super) fn unreleased_instance(record: &HostRecord) -> Option<&Instance> {
 
 /// True if the host's disks can have data of its present tenant.
 pub(crate) fn is_handed_over(record: &HostRecord) -> bool {
-    record.instance.is_some() && (!record.host.use_admin_network || has_been_in_use(record))
+    record.instance.is_some()
+        && (!record.host.use_admin_network || Tenancy::may_exist(record) || is_plainly_in_use(record))
 }
 
-/// True if the tenant's system runs on the host, and no request has taken the host away.
-/// The caller passes the answer of [`is_declared_in_use`].
-pub(crate) fn is_undisturbed(record: &HostRecord, is_declared_in_use: bool) -> bool {
-    unreleased_instance(record).is_some()
-        && (is_declared_in_use || has_been_in_use(record))
-        && consent(record) == Consent::Nothing
+/// Returns what the interlocks remember, as facts. `snapshot` has all other facts of the host.
+pub(crate) fn tenancy_facts(record: &HostRecord, snapshot: &Snapshot) -> rules::Tenancy {
+    let Some(instance) = &record.instance else { return rules::Tenancy::default() };
+    let stored = Tenancy::for_host(record);
+    let in_use = stored != Ok(None) || is_plainly_in_use(record);
+    let mut consent = Consent::Nothing;
+    if instance.deletion_requested_at.is_none() {
+        if let Ok(Some(tenancy)) = stored {
+            consent = tenancy.consent;
+        }
+        if !record.requests.is_empty() {
+            consent = consent.max(Consent::of_open_requests(snapshot));
+        }
+    }
+    let last_restart = snapshot.host.reboot_requested_at.max(snapshot.bmc.power_requested_at);
+    let is_restarted = !record.host.use_admin_network && last_restart >= Some(instance.created_at.micros());
+    rules::Tenancy {
+        in_use,
+        system_may_run: tenant_system::may_run(record),
+        restarted: in_use || is_restarted,
+        consent,
+    }
 }
 
 /// True if a backup that was restored at this time had the host on its way to its tenant. The last step of that changes
@@ -135,16 +149,6 @@ pub(super) fn was_being_handed_over(record: &HostRecord, restored_at: Timestamp)
     instance.created_at < restored_at
         && !record.host.use_admin_network
         && record.host.desired_network_version.micros() < restored_at.micros()
-        && consent(record) == Consent::Nothing
-}
-
-/// Returns what is agreed to now: by an open request, or by an ended one whose work still goes on.
-pub(super) fn consent(record: &HostRecord) -> Consent {
-    let remembered = match Tenancy::for_host(record) {
-        Ok(Some(tenancy)) => tenancy.consent,
-        Ok(None) | Err(_) => Consent::Nothing,
-    };
-    consent_of_open_requests(record).max(remembered)
 }
 
 /// Returns the open request of this kind, unless it was made before the present instance existed.
@@ -153,57 +157,13 @@ pub(super) fn instance_request(record: &HostRecord, kind: RequestKind) -> Option
     record.request(kind).filter(|request| request.at >= instance.created_at)
 }
 
-/// True if a tenancy is stored, or the host is plainly in use and the reconciler has yet to store that.
-fn has_been_in_use(record: &HostRecord) -> bool {
-    Tenancy::may_exist(record) || (is_on_tenant_network(record) && is_in_default_state_of_use(record))
-}
-
-/// True if the host's state has the name under which the shipped packs give a host to its tenant. That name counts
-/// whatever a pack declares, so a declaration can only add protection.
-fn is_in_default_state_of_use(record: &HostRecord) -> bool {
-    Purpose::InUse.is_default_of(record.life.state.as_str())
-}
-
-/// True if the host's state has the purpose `in_use`, and the host has left the admin network. Without the second
-/// condition, a wrong declaration could make a host count as handed over before the interlock `wipe` has judged it.
-pub(crate) fn is_declared_in_use(rules: &RuleSet, snapshot: &Snapshot) -> bool {
-    !snapshot.host.use_admin_network && rules.is_for(Purpose::InUse, &snapshot.state.path)
+/// True if the host is in use even if the reconciler has yet to store that: its state has the name under which the
+/// shipped packs give a host to its tenant. That name counts whatever a pack declares.
+fn is_plainly_in_use(record: &HostRecord) -> bool {
+    is_on_tenant_network(record) && Purpose::InUse.is_default_of(record.life.state.as_str())
 }
 
 /// A host without DPUs has no network to switch, so it always counts as on its tenant's network.
 fn is_on_tenant_network(record: &HostRecord) -> bool {
     !record.host.use_admin_network || record.dpus.is_empty()
-}
-
-/// True if the rules treat the host as in use: by its state, by what it boots, or by what its tenant sees. One sign is
-/// enough, so one wrong line in the rules cannot hide a tenant.
-fn is_shown_in_use(record: &HostRecord, rules: &RuleSet, snapshot: &Snapshot) -> bool {
-    record.life.failure.is_none()
-        && (is_in_default_state_of_use(record)
-            || is_declared_in_use(rules, snapshot)
-            || rules.boots(snapshot).is_some_and(|choice| choice.target != BootTarget::Discovery)
-            || matches!(rules.tenant_sees(snapshot).0, TenantState::Ready | TenantState::Repairing))
-}
-
-/// Returns the most that an open request agrees to. An approved update counts even if it was requested before the
-/// instance existed.
-fn consent_of_open_requests(record: &HostRecord) -> Consent {
-    let is_approved = |kind| record.request(kind).is_some_and(Request::is_approved);
-
-    if is_approved(RequestKind::DpuReprovision) {
-        Consent::DpuInstallation
-    } else if is_approved(RequestKind::HostReprovision)
-        || instance_request(record, RequestKind::CustomIpxe).is_some()
-        || is_retry_requested(record)
-    {
-        Consent::Interruptions
-    } else {
-        Consent::Nothing
-    }
-}
-
-/// True if the host has failed, and somebody has asked for a retry since.
-fn is_retry_requested(record: &HostRecord) -> bool {
-    let Some(failure) = &record.life.failure else { return false };
-    record.request(RequestKind::Retry).is_some_and(|retry| retry.at > failure.at)
 }

@@ -69,6 +69,8 @@ impl Move<'_> {
         let mut tx = store.write_batched().await?;
         if !changes.is_empty() {
             check_preconditions(&mut tx, self.record).await?;
+        } else if self.may_have_been_offered() && tx.instance_on(host).await?.is_some() {
+            return Err(StoreError::conflict("instance of host", host).into());
         }
         apply_resets(&mut tx, self.record, &mut transition.counters).await?;
         tx.commit_transition(host, read, &transition, now).await?;
@@ -83,6 +85,12 @@ impl Move<'_> {
         }
         tx.commit().await?;
         Ok(())
+    }
+
+    /// True if the move was decided for a host that can have got an instance since, which it must not take along.
+    fn may_have_been_offered(&self) -> bool {
+        let rules = self.active.of(self.record);
+        self.record.instance.is_none() && !rules.purposes().keeps_tenants_off(self.record.life.state.as_str())
     }
 
     /// Whether a new host becomes ready without a wipe. A boot service that the site turns on later leaves it alone.

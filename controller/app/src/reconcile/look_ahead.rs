@@ -17,7 +17,7 @@ pub(super) fn hold_ahead(
     record: &HostRecord,
     rules: &RuleSet,
     decision: &Decision,
-    circumstances: &Circumstances,
+    circumstances: &Circumstances<'_>,
 ) -> Option<Hold> {
     if !Tenancy::may_exist(record) || record.instance.as_ref()?.deletion_requested_at.is_some() {
         return None;
@@ -37,7 +37,7 @@ pub(super) fn hold_ahead(
         let task = rules.scout_task(&snapshot, None).and_then(|task| Intent::image_task(rules, task));
         let mut next = task.into_iter().chain(intents(&context.store, moved, rules, &decision, now));
         // What follows the first of these depends on its effects, which are not known here.
-        if let Some(intent) = next.find(|intent| intent.effect.needs_request()) {
+        if let Some(intent) = next.find(Intent::needs_request) {
             return tenant_hold(record, &intent, circumstances);
         }
     }

@@ -24,7 +24,9 @@ pub(super) async fn run(context: &Context, host: &MachineId, permit: &Permit) ->
     let Some(record) = context.store.cached().await?.host(host) else { return Ok(None) };
     let Some(since) = act::relock_due_since(&record) else { return Ok(None) };
     let retry = (Timestamp::now().since(since) / 4).clamp(RETRY.0, RETRY.1);
-    let circumstances = Circumstances::for_host(&context.store, &context.rules.of(&record), &context.snapshot(&record));
+    let rules = context.rules.of(&record);
+    let snapshot = context.snapshot(&record);
+    let circumstances = Circumstances::for_host(&context.store, &rules, &snapshot);
     if permit_all(context, permit, &record, &[Intent::relock(&record)], &circumstances).await?.is_err() {
         return Ok(Some(retry));
     }

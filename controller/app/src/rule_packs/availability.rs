@@ -4,7 +4,11 @@ use fleet::HostRecord;
 use rules::{Decision, Prevented, Purpose, RuleSet, Snapshot};
 use types::HealthAlert;
 
-use crate::{interlocks::Unreadable, status::dpu_health::silence_classifications};
+use crate::{
+    interlocks::{Held, Interlock, Unreadable},
+    periodic_work::is_periodic,
+    status::dpu_health::silence_classifications,
+};
 
 /// Why a host that may still have data of its last tenant is refused.
 const UNCLEANED: &str = "it has not been cleaned since its last tenant";
@@ -72,7 +76,7 @@ pub(super) fn availability(
         return Availability::Busy(unreadable.describe());
     }
     let blocker = blocker(rules, host, &snapshot, allow_unhealthy);
-    match (by_decisions(rules, snapshot, tenant, allow_unhealthy), blocker) {
+    match (by_decisions(rules, snapshot, tenant, allow_unhealthy, PutOff::of(host)), blocker) {
         (Availability::Free, Some(blocker)) => Availability::Unallocatable(blocker),
         (_, Some(Blocker::Uncleaned)) => Availability::Busy(UNCLEANED.to_owned()),
         (by_rules, _) => by_rules,
@@ -101,7 +105,7 @@ pub fn unallocatable(rules: &RuleSet, host: &HostRecord, snapshot: &Snapshot) ->
 
 /// Why a host cannot be allocated, from its facts alone: a replay has no record of the host.
 pub(super) fn obstacle(rules: &RuleSet, snapshot: &Snapshot) -> Option<String> {
-    if snapshot.host.cleaning_due {
+    if awaits_wipe(rules, snapshot) {
         return Some(UNCLEANED.to_owned());
     }
     if !snapshot.dpus.is_empty() && !snapshot.dpus.iter().any(|dpu| dpu.primary) {
@@ -113,7 +117,7 @@ pub(super) fn obstacle(rules: &RuleSet, snapshot: &Snapshot) -> Option<String> {
     if let Some(alert) = unclean_port(rules, snapshot) {
         return Some(alert.message);
     }
-    match by_decisions(rules, snapshot.clone(), "", false) {
+    match by_decisions(rules, snapshot.clone(), "", false, PutOff::PeriodicWork) {
         Availability::Free => None,
         Availability::Unallocatable(Blocker::Rules(reason)) | Availability::Busy(reason) => Some(reason),
         Availability::Unallocatable(blocker) => Some(blocker.cause()),
@@ -125,12 +129,18 @@ fn starts_instance(rules: &RuleSet, mut snapshot: Snapshot) -> bool {
     matches!(rules.decision(&snapshot), Decision::Go(_))
 }
 
+/// True if the interlock `wipe` would hold the hand-over. A new host that is still being set up is only busy.
+fn awaits_wipe(rules: &RuleSet, snapshot: &Snapshot) -> bool {
+    let awaits_first_wipe = snapshot.host.is_new && snapshot.site.boot_service && rules.declares_boots();
+    snapshot.host.cleaning_due || (awaits_first_wipe && is_in_free_state(rules, snapshot))
+}
+
 fn is_in_free_state(rules: &RuleSet, snapshot: &Snapshot) -> bool {
     rules.is_for(Purpose::Free, &snapshot.state.path)
 }
 
 fn blocker(rules: &RuleSet, host: &HostRecord, snapshot: &Snapshot, allow_unhealthy: bool) -> Option<Blocker> {
-    if snapshot.host.cleaning_due {
+    if awaits_wipe(rules, snapshot) {
         return Some(Blocker::Uncleaned);
     }
     let alert = if allow_unhealthy { None } else { rules.prevented_by(Prevented::Allocation, snapshot) };
@@ -151,25 +161,75 @@ fn unclean_port(rules: &RuleSet, snapshot: &Snapshot) -> Option<HealthAlert> {
     Some(HealthAlert { id, message, ..HealthAlert::default() })
 }
 
+/// The moves of a free host that the controller does not make now, so that a tenant can still get the host.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum PutOff {
+    /// The host has its turn.
+    Nothing,
+    /// Periodic work waits for its turn.
+    PeriodicWork,
+    /// In addition, the interlock `fleet` holds the move that the rules have decided.
+    Retirement,
+}
+
+impl PutOff {
+    fn of(host: &HostRecord) -> Self {
+        if host.has_periodic_work_slot() {
+            Self::Nothing
+        } else if Held::of(host).is_some_and(|held| held.interlock() == Interlock::Fleet) {
+            Self::Retirement
+        } else {
+            Self::PeriodicWork
+        }
+    }
+
+    /// Returns what the rules decide without these moves.
+    fn decision(self, rules: &RuleSet, snapshot: &Snapshot) -> Decision {
+        let first = rules.decision(snapshot);
+        let leaves = matches!(first, Decision::Go(_) | Decision::Delete(_));
+        if self == Self::Nothing || !leaves || !is_in_free_state(rules, snapshot) {
+            return first;
+        }
+        if self == Self::Retirement {
+            let mut rented = snapshot.clone();
+            rented.instance.present = true;
+            // The host would be held under its tenant, too.
+            if rules.decision(&rented) == first {
+                return first;
+            }
+        }
+        let explained = rules.explain_past(snapshot, &mut |decision, facts| {
+            (self == Self::Retirement && *decision == first) || is_periodic(rules, snapshot, decision, facts)
+        });
+        explained.decision
+    }
+}
+
 /// The decision for a host without an instance. An alert about silence can stay due for minutes after a start, and hides
 /// all later arms meanwhile. If it would not prevent the allocation, the snapshot is changed so that nobody is silent.
-fn decision_past_silence(rules: &RuleSet, snapshot: &mut Snapshot, allow_unhealthy: bool) -> Decision {
+fn decision_past_silence(rules: &RuleSet, snapshot: &mut Snapshot, allow_unhealthy: bool, put_off: PutOff) -> Decision {
     let prevents = |class: &str| rules.classifications_preventing(Prevented::Allocation).any(|known| known == class);
     let hear_dpus: fn(&mut Snapshot) = |host| host.dpus.iter_mut().for_each(|dpu| dpu.observed_at = Some(host.now));
     let hear_image: fn(&mut Snapshot) = |host| host.host.scout_seen_at = Some(host.now);
-    let mut decision = rules.decision(snapshot);
+    let mut decision = put_off.decision(rules, snapshot);
     for hear in [hear_dpus, hear_image] {
         let classes = silence_classifications(&decision, rules);
         if !classes.is_empty() && (allow_unhealthy || !classes.into_iter().any(prevents)) {
             hear(snapshot);
-            decision = rules.decision(snapshot);
+            decision = put_off.decision(rules, snapshot);
         }
     }
     decision
 }
 
 /// Whether the rules would accept an instance on the host now, regardless of the alerts that it has.
-fn by_decisions(rules: &RuleSet, mut snapshot: Snapshot, tenant: &str, allow_unhealthy: bool) -> Availability {
+fn by_decisions(
+    rules: &RuleSet,
+    mut snapshot: Snapshot,
+    tenant: &str,
+    allow_unhealthy: bool,
+    put_off: PutOff,
+) -> Availability {
     if snapshot.instance.present {
         return Availability::Busy("it has an instance".to_owned());
     }
@@ -179,7 +239,7 @@ fn by_decisions(rules: &RuleSet, mut snapshot: Snapshot, tenant: &str, allow_unh
         true => Availability::Unallocatable(Blocker::Rules(reason)),
         false => Availability::Busy(reason),
     };
-    let idle = match decision_past_silence(rules, &mut snapshot, allow_unhealthy) {
+    let idle = match decision_past_silence(rules, &mut snapshot, allow_unhealthy, put_off) {
         Decision::Wait(wait) => wait,
         Decision::Go(go) => return Availability::Busy(format!("it is leaving {state} for {}", go.to)),
         Decision::Error(fault) => return refused(true, format!("it is in state {state}: {}", fault.reason)),
@@ -189,7 +249,7 @@ fn by_decisions(rules: &RuleSet, mut snapshot: Snapshot, tenant: &str, allow_unh
     let is_idle = idle.actions.is_empty() && idle.dpus.iter().all(|step| step.actions.is_empty());
     (snapshot.instance.present, snapshot.instance.tenant) = (true, tenant.to_owned());
     let reason = match rules.decision(&snapshot) {
-        Decision::Go(_) => return Availability::Free,
+        Decision::Go(_) if !rules.purposes().keeps_tenants_off(state.as_str()) => return Availability::Free,
         Decision::Wait(wait) if is_free || wait.reason != idle.reason => {
             format!("an instance would not start: {}", wait.reason)
         }

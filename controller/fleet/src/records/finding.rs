@@ -108,8 +108,16 @@ impl FindingId {
     pub const RETURN: Self = Self("interlock.return");
     /// Whether the database is believed about the host: a [`DatabaseTrust`](super::DatabaseTrust).
     pub const VOUCHED: Self = Self("interlock.vouched");
+    /// The host may be retired: that was requested, counted against the budget, or let through.
+    pub const RETIREMENT: Self = Self("interlock.retirement");
+    /// Periodic work on the host has waited for its turn since this finding's time.
+    pub const PERIODIC_WORK_DUE: Self = Self("periodic_work.due");
+    /// The host has an update slot for periodic work. The value is the number of the state's version at the grant.
+    pub const PERIODIC_WORK_SLOT: Self = Self("periodic_work.slot");
     /// A rollout has reached the host, and how its DPUs were before.
     pub const ROLLOUT: Self = Self("rollout.reached");
+    /// A tenant's system may run on the host. A restart or a power-off by the rules makes it false.
+    pub const TENANT_SYSTEM: Self = Self("interlock.tenant_system");
     /// The host's quarantine is meant for its fenced DPUs, too.
     pub const FENCED_QUARANTINE: Self = Self("interlock.fenced_quarantine");
     /// Whether a DPU's operating system is running, as its BMC reports it.

@@ -70,7 +70,11 @@ async fn no_action_that_destroys_reaches_a_tenant_nor_any_other_of_its_arm() {
                 .does("redfish.power_on").does("{name}"{image}).ignoring_failure()"#
         )
     };
-    activate(&site, &format!(r#"any_state("wrong"){};"#, destroying.iter().map(arm).collect::<String>())).await;
+    activate(
+        &site,
+        &format!(r#"any_state("wrong").within("Assigned/Ready"){};"#, destroying.iter().map(arm).collect::<String>()),
+    )
+    .await;
     for action in destroying {
         let label = serde_json::json!({ "host": "host-1", "set": { "do": action.name } });
         site.operators.label_host(Request::new(serde_json::from_value(label).unwrap())).await.unwrap();

@@ -71,6 +71,8 @@ async fn managers_of_fabrics_attach_and_detach_a_tenants_host() {
 
     running.stop().await;
     site.release(&instance).await.unwrap();
+    // The steps that are skipped here would have ended the tenant's system.
+    site.write(async |tx| tx.remove_finding(&host(1), fleet::FindingId::TENANT_SYSTEM).await.unwrap()).await;
     site.put_in_state(&host(1), "Assigned/SwitchToAdminNetwork").await;
     let running = site.reconcile(with_fabrics());
     site.until_state(1, "Assigned/WaitingForNetworkReconfig").await;

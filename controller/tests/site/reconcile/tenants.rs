@@ -94,6 +94,7 @@ async fn an_ipxe_request_from_before_the_instance_skips_no_check() {
     let vpc = site.create_vpc().await;
     site.create_instance(1, &vpc).await;
     site.put_alert("SkuValidation", "PreventHostStateChanges").await.unwrap();
+    site.use_admin_network(&host(1), false).await;
     site.put_in_state(&host(1), "Assigned/WaitingForRebootToReady").await;
     let running = site.reconcile(settings());
     site.until(1, "the check of health", |record| record.life.outcome.gate == "no_blocking_health").await;

@@ -38,6 +38,7 @@ impl Serialize for CompactSnapshot<'_> {
             bmc => bmc.compact(),
             dpus => dpus.iter().map(Dpu::compact).collect::<Vec<_>>(),
             instance => instance.compact(),
+            tenancy => tenancy.compact(),
             requests => requests.compact(),
             failure => failure.compact(),
             validation => validation.compact(),

@@ -22,8 +22,11 @@ mod reported;
 mod requests;
 mod sensors;
 mod state;
+mod tenancy;
 mod updates;
 mod values;
+
+use std::{collections::BTreeMap, sync::LazyLock};
 
 use serde::{Deserialize, Serialize};
 
@@ -46,6 +49,7 @@ pub use reported::Reported;
 pub use requests::{Failure, HardwareHealth, MaintenanceOperation, Requests, Site};
 pub use sensors::Sensors;
 pub use state::{ActionRecord, ActionStatus, State};
+pub use tenancy::{Consent, Tenancy};
 pub use types::{HealthAlert, HealthReport, HealthSuccess};
 pub use updates::Updates;
 pub use values::Micros;
@@ -68,6 +72,8 @@ pub struct Snapshot {
     pub dpus: Vec<Dpu>,
     /// The tenant's instance.
     pub instance: Instance,
+    /// What the interlocks remember about its tenant.
+    pub tenancy: Tenancy,
     /// Requests of operators.
     pub requests: Requests,
     /// The recorded failure.
@@ -102,12 +108,13 @@ pub fn fact_dictionary() -> Vec<&'static Fact> {
     AREAS.iter().flat_map(|facts| facts.iter()).collect()
 }
 
-pub(crate) const AREAS: [&[Fact]; 17] = [
+pub(crate) const AREAS: [&[Fact]; 18] = [
     State::FACTS,
     Host::FACTS,
     Bmc::FACTS,
     Dpu::FACTS,
     Instance::FACTS,
+    Tenancy::FACTS,
     Requests::FACTS,
     Failure::FACTS,
     Validation::FACTS,
@@ -130,4 +137,11 @@ pub(crate) fn areas() -> impl Iterator<Item = &'static str> {
 /// Facts of one area.
 pub(crate) fn facts(area: &str) -> impl Iterator<Item = &'static Fact> {
     AREAS.iter().flat_map(|facts| facts.iter()).filter(move |fact| fact.area == area)
+}
+
+/// Returns a fact's entry in the dictionary.
+pub(crate) fn fact_by_id(id: FactId) -> Option<&'static Fact> {
+    static BY_ID: LazyLock<BTreeMap<FactId, &Fact>> =
+        LazyLock::new(|| fact_dictionary().into_iter().map(|fact| (fact.id, fact)).collect());
+    BY_ID.get(&id).copied()
 }

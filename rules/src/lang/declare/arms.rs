@@ -28,6 +28,8 @@ impl Declarations {
             notes: Vec::new(),
             cause: None,
             clears_failure: None,
+            may_interrupt: None,
+            may_retire: None,
             or_fail: false,
         });
         Ok(Chain { arm: Some(block.arms.len() - 1), ..chain })
@@ -175,10 +177,12 @@ fn argument(value: Dynamic) -> Option<Argument> {
 
 fn effects(collector: &Collector, engine: &mut Engine) {
     type Add = fn(&mut ArmDecl, Use);
-    let names: [(&str, Add); 3] = [
+    let names: [(&str, Add); 5] = [
         ("count", |arm, counter| arm.counts.push(counter)),
         ("reset", |arm, counter| arm.resets.push(counter)),
         ("cause", |arm, cause| arm.cause = Some(cause)),
+        ("may_interrupt", |arm, why| arm.may_interrupt = Some(why)),
+        ("may_retire", |arm, why| arm.may_retire = Some(why)),
     ];
     for (verb, add) in names {
         collector.on_with(engine, verb, move |to, ctx, chain: Chain, name: ImmutableString| {

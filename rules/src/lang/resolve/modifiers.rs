@@ -52,7 +52,9 @@ impl Resolver<'_> {
     pub(super) fn check_modifiers(&mut self, decl: &ArmDecl) {
         let (verb, uses) = Effects::of(&decl.verb);
         let mut dropped: Vec<(&str, &Place)> = Vec::new();
+        self.check_exemptions(decl);
         if !uses.actions {
+            dropped.extend(decl.may_retire.iter().map(|why| ("may_retire", &why.place)));
             dropped.extend(decl.actions.iter().map(|action| ("does", &action.name.place)));
         }
         if !uses.counts {
@@ -80,6 +82,21 @@ impl Resolver<'_> {
                 message,
                 "it selects the DPUs that enter the state of a `go`",
             );
+        }
+    }
+
+    /// An exemption needs its reason, and `may_interrupt` an action that it is for.
+    fn check_exemptions(&mut self, decl: &ArmDecl) {
+        for why in decl.may_interrupt.iter().chain(&decl.may_retire) {
+            if why.name.trim().is_empty() {
+                self.diagnostics.error("type", &why.place, "this exemption has no reason", "say why the arm needs it");
+            }
+        }
+        if let Some(why) = &decl.may_interrupt
+            && decl.actions.is_empty()
+        {
+            let message = "`may_interrupt` does nothing on an arm without actions";
+            self.diagnostics.error("misplaced-verb", &why.place, message, "put it on the arm whose `does` interrupts");
         }
     }
 

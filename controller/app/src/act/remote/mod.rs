@@ -166,7 +166,9 @@ impl Remote {
                 Evidence::None => None,
                 Evidence::LastReset => {
                     let restarted = bmc.system(target.bmc).await?.was_reset_since(since);
-                    restarted.then(|| vec![NewFinding::new(target.id, FindingId::RESTART, true)])
+                    let mut findings = vec![NewFinding::new(target.id, FindingId::RESTART, true)];
+                    findings.extend(power::end_of_tenant_system(record, &target));
+                    if restarted { Some(findings) } else { None }
                 }
                 Evidence::StorageJob => {
                     let job = bmc.boot_storage_job(target.bmc, since).await?;

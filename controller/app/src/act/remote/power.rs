@@ -267,6 +267,12 @@ async fn factory_reset(
     }
 }
 
+/// Returns the finding that a restart or a power-off of this machine has ended a tenant's system, if one ran.
+pub(super) fn end_of_tenant_system(record: &HostRecord, target: &Target<'_>) -> Option<NewFinding> {
+    record.finding(target.id, FindingId::TENANT_SYSTEM)?;
+    Some(NewFinding::new(target.id, FindingId::TENANT_SYSTEM, false))
+}
+
 /// Findings that show a power command to rules. DPUs lose power with their host.
 fn power_findings(record: &HostRecord, target: &Target<'_>, reset: ResetType) -> Vec<NewFinding> {
     let (request, restarts, power_lost) = match reset {
@@ -281,6 +287,9 @@ fn power_findings(record: &HostRecord, target: &Target<'_>, reset: ResetType) ->
         if power_lost {
             findings.extend(record.dpus.iter().map(|dpu| NewFinding::new(&dpu.id, FindingId::RESTART, true)));
         }
+    }
+    if reset != ResetType::On {
+        findings.extend(end_of_tenant_system(record, target));
     }
     if restarts || !target.of_host {
         findings.push(NewFinding::new(target.id, FindingId::RESTART, true));

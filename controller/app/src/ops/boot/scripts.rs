@@ -142,8 +142,7 @@ impl Operations {
             plan => plan,
         };
         let uses_pass = plan == Plan::RelayedImage(BootTarget::Discovery)
-            && Intent::boot(BootTarget::Discovery)
-                .is_some_and(|boot| OperatorPass::given_at(record, boot.name).is_some());
+            && OperatorPass::given_at(record, Intent::boot(BootTarget::Discovery).name).is_some();
         let token = (plan == Plan::Discovery && service.issues_tokens()).then(EnrolmentToken::random);
         let token_hash = token.as_ref().map(EnrolmentToken::hash);
         let token = token.map(EnrolmentToken::reveal);

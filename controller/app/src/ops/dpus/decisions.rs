@@ -2,11 +2,12 @@
 
 use std::net::IpAddr;
 
-use fleet::{Dpu, Finding, HELD_SOURCE, HostRecord};
+use fleet::{Dpu, Finding, FindingId, HELD_SOURCE, HostRecord};
 use proto::forge;
 use types::Timestamp;
 
 use crate::{
+    interlocks::tenant_system,
     network::OPERATOR,
     ops::{
         caller::{Caller, Permission, Role},
@@ -18,7 +19,8 @@ use crate::{
 
 impl Operations {
     /// Ends the fencing of a DPU that runs a version that the site never assigned: it gets the site's configuration,
-    /// with a higher version number.
+    /// with a higher version number. If that would put a tenant's system on the admin network, the host is quarantined
+    /// until the rules have restarted it.
     pub async fn accept_dpu(&self, caller: &Caller, dpu: &str) -> Result<(), OpError> {
         caller.require(Permission::Operate)?;
         let now = Timestamp::now();
@@ -41,6 +43,12 @@ impl Operations {
                  ended: release that and quarantine the host first",
                 dpu.name, own.id
             )));
+        }
+        let serves_tenant = record.observations.values().any(|seen| seen.instance.is_some());
+        if serves_tenant && record.host.use_admin_network && record.host.quarantine.is_none() {
+            let quarantine = tenant_system::quarantine_until_restart();
+            tx.set_host_network(&dpu.host, record.host.desired_network_version, true, Some(&quarantine), now).await?;
+            tx.put_finding(&dpu.host, &Finding::new(FindingId::TENANT_SYSTEM, true, now)).await?;
         }
         if let Some(past) = held.observed_network_version {
             tx.move_host_network_past(&dpu.host, past, now).await?;

@@ -19,7 +19,7 @@ use super::finding_repair::repair_finding;
 use crate::{
     bmc_identity,
     interlocks::{
-        Circumstances, Held, Hold, Intent, Interlock, OperatorPass, Tenancy, check, is_declared_in_use, is_undisturbed,
+        Circumstances, Held, Hold, Intent, Interlock, OperatorPass, Retirement, Tenancy, check, is_handed_over,
     },
     ops::{
         caller::{Caller, Permission},
@@ -43,6 +43,7 @@ impl Operations {
         held.sort_by_cached_key(|record| natural_key(&record.host.name));
         let listed = held.iter().take(MAX_LISTED_HOSTS).filter_map(|record| Held::of(record));
         let count = self.store.interruptions();
+        let retired = self.store.retirements();
         let window = self.settings.interlocks.window();
         Ok(site::Interlocks {
             hosts: listed.map(Held::to_proto).collect(),
@@ -51,6 +52,9 @@ impl Operations {
             max_interruptions: self.settings.interlocks.max_interruptions.into(),
             window_seconds: window.as_secs(),
             stopped_at: count.stopped_at.map(|at| at.to_string()).unwrap_or_default(),
+            retirements: u32::try_from(retired.within(window, Timestamp::now()).count()).unwrap_or(u32::MAX),
+            max_retirements: self.settings.interlocks.max_retirements.into(),
+            retirements_stopped_at: retired.stopped_at.map(|at| at.to_string()).unwrap_or_default(),
             undeclared: self.store.undeclared_since().is_some(),
         })
     }
@@ -63,7 +67,10 @@ impl Operations {
     ) -> Result<site::HeldHost, OpError> {
         caller.require(Permission::Operate)?;
         let interlock = Interlock::named(request.interlock.trim()).ok_or_else(|| {
-            invalid("interlock", format_args!("is none of {}", Interlock::ALL.map(Interlock::name).join(", ")))
+            invalid(
+                "interlock",
+                format_args!("is none of {}", Vec::from_iter(Interlock::all().map(Interlock::name)).join(", ")),
+            )
         })?;
         let mut tx = self.begin(caller).await?;
         let host = crate::ops::names::stored_host(&mut tx, &request.host).await?;
@@ -90,8 +97,18 @@ impl Operations {
                 }
                 tx.put_finding(&host.id, &DatabaseTrust::FINDING.finding(&DatabaseTrust::Vouched, now)).await?;
             }
+            Interlock::Fleet => {
+                let pass = Retirement::Passed { step: action.to_owned() };
+                tx.put_finding(&host.id, &pass.finding(now)).await?;
+            }
             Interlock::Machine => bmc_identity::accept(&mut tx, &record, now).await?,
-            Interlock::Wipe => waive_wipe(&mut tx, caller, &record, now).await?,
+            Interlock::Wipe => {
+                waive_wipe(&mut tx, caller, &record, now).await?;
+                // The data of an instance that is still there has no flag that the waiver could clear.
+                if is_handed_over(&record) {
+                    give_pass(&mut tx, caller, &record, action, now).await?;
+                }
+            }
         }
         tx.describe(format!("let {action} through the interlock `{interlock}`"));
         tx.commit().await?;
@@ -124,19 +141,30 @@ impl Operations {
         tx.commit().await
     }
 
-    /// Gives the rules a new budget of interruptions.
+    /// Renews each budget that the rules have exceeded: that of interruptions, and that of retirements.
     pub async fn resume_interruptions(&self, caller: &Caller) -> Result<(), OpError> {
         caller.require(Permission::Operate)?;
         let mut tx = self.begin(caller).await?;
-        let before = tx.interruptions().await?;
-        if before.stopped_at.is_none() {
-            return Err(OpError::FailedPrecondition("interruptions are not stopped".to_owned()));
+        let mut resumed = Vec::new();
+        let mut interruptions = tx.interruptions().await?;
+        if interruptions.stopped_at.is_some() {
+            interruptions = interruptions.resumed();
+            tx.put_interruptions(&interruptions).await?;
+            resumed.push("interruptions of tenants");
         }
-        let count = before.resumed();
-        tx.put_interruptions(&count).await?;
-        tx.describe("resumed interruptions of tenants that nobody has requested");
+        let mut retirements = tx.retirements().await?;
+        if retirements.stopped_at.is_some() {
+            retirements = retirements.resumed();
+            tx.put_retirements(&retirements).await?;
+            resumed.push("retirements");
+        }
+        if resumed.is_empty() {
+            return Err(OpError::FailedPrecondition("interruptions are not stopped, nor are retirements".to_owned()));
+        }
+        tx.describe(format!("resumed {} that nobody has requested", resumed.join(" and ")));
         tx.commit().await?;
-        self.store.remember_interruptions(count);
+        self.store.remember_interruptions(interruptions);
+        self.store.remember_retirements(retirements);
         self.wake_held().await
     }
 
@@ -181,8 +209,8 @@ impl Operations {
     ) -> Option<Hold> {
         let rules = self.queries.rules().of(record);
         let intent = intent(&rules)?;
-        let circumstances =
-            Circumstances::for_host(&self.store, &rules, &self.queries.snapshot(record, Timestamp::now()));
+        let snapshot = self.queries.snapshot(record, Timestamp::now());
+        let circumstances = Circumstances::for_host(&self.store, &rules, &snapshot);
         check(record, &intent, &circumstances).err()?.hold()
     }
 
@@ -197,12 +225,14 @@ impl Operations {
     /// then, and also if they choose nothing.
     pub(in crate::ops) fn permitted_boot(&self, record: &HostRecord) -> Result<Option<BootTarget>, Hold> {
         let choice = self.queries.boots(record).map(|choice| choice.target);
-        let is_declared =
-            || is_declared_in_use(&self.queries.rules().of(record), &self.queries.snapshot(record, Timestamp::now()));
-        match self.hold_on(record, |_| Intent::boot(choice?)) {
-            None if choice.is_none() && is_undisturbed(record, is_declared()) => Ok(Some(BootTarget::Disk)),
+        let is_undisturbed =
+            || self.queries.rules().of(record).is_undisturbed(&self.queries.snapshot(record, Timestamp::now()));
+        match self.hold_on(record, |_| choice.map(Intent::boot)) {
+            None if choice.is_none() && is_undisturbed() => Ok(Some(BootTarget::Disk)),
             None => Ok(choice),
-            Some(hold) if hold.interlock() == Interlock::Tenant => Ok(Some(BootTarget::Disk)),
+            Some(hold) if hold.interlock() == Interlock::Tenant && choice != Some(BootTarget::Disk) => {
+                Ok(Some(BootTarget::Disk))
+            }
             Some(hold) => Err(hold),
         }
     }
@@ -225,7 +255,7 @@ async fn give_pass(
 ) -> Result<(), OpError> {
     let refused = |why: &str| OpError::FailedPrecondition(format!("{} {why}", record.host.name));
     let instance = record.instance.as_ref().ok_or_else(|| refused("has no instance any more"))?;
-    if Intent::boot(BootTarget::Installer).is_some_and(|installer| installer.name == action) {
+    if Intent::boot(BootTarget::Installer).name == action {
         let next = Installation::requested(instance, now).ok_or_else(|| refused("has nothing to install"))?;
         tx.begin_or_end_installation(record, &next, now).await?;
     } else {

@@ -271,6 +271,12 @@ impl Operations {
         check_size(tx, site, &instance, None).await?;
         change_services(&mut instance, services, now);
         tx.add_instance(&instance).await?;
+        // An update that was approved before this tenant came has to wait for a new approval.
+        for update in record.due_updates().filter(|update| update.is_approved()) {
+            let mut unapproved = update.clone();
+            unapproved.arguments.remove("approved");
+            tx.put_request(&instance.host, &unapproved).await?;
+        }
         if let Some(installation) = installation {
             tx.put_finding(&instance.host, &installation.finding(now)).await?;
             tx.put_finding(&instance.host, &Finding::new(FindingId::NO_SYSTEM_YET, id.to_string(), now)).await?;

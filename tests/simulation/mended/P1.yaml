@@ -1,6 +1,4 @@
 title: A rule that first moves a running tenant to another state can interrupt it, although an invariant forbids that
-shows:
-  - {check: harm, says: ["is interrupted unasked, against an invariant", "after edited rules have moved it", "from Assigned/Ready to"]}
 events:
   - tenants: {do: create_server, tenant: amber, name: web}
   - rest

@@ -1,0 +1,48 @@
+//! Remembers whether a tenant's system may run on a host.
+//!
+//! **Invariant.** No tenant's system gets onto the admin network, where it could pass for the site's image.
+//!
+//! **The failure that this prevents.** A release agrees to everything that can happen to the tenant. Without this flag,
+//! a rule could switch the network under the running system, and so could the acceptance of a fenced DPU.
+//!
+//! **Steps.**
+//!
+//! 1. Before each decision, the reconciler sets the flag if [`may_have_started`].
+//! 2. A restart or a power-off of the host clears it, together with its line in the journal.
+//! 3. While it is set, the interlock `tenant` holds `network.use_admin`.
+//! 4. An accepted DPU goes onto the admin network without that action. So its host gets the flag and a
+//!    [quarantine](quarantine_until_restart), which ends with the flag.
+
+use fleet::{FindingId, HostRecord, Quarantine};
+use rules::{RuleSet, Snapshot};
+
+const QUARANTINE_REASON: &str = "a tenant's system may run on the admin network; this ends with the host's restart";
+
+/// True if the flag is set, or cannot be read.
+pub(super) fn may_run(record: &HostRecord) -> bool {
+    record.finding(&record.host.id, FindingId::TENANT_SYSTEM).is_some_and(|flag| flag.value != false)
+}
+
+/// True if the flag has to be set. A snapshot is costly, so `snapshot` is called only if the answer depends on it.
+pub(crate) fn may_have_started(record: &HostRecord, rules: &RuleSet, snapshot: impl FnOnce() -> Snapshot) -> bool {
+    let Some(instance) = &record.instance else { return false };
+    if record.host.use_admin_network || may_run(record) {
+        return false;
+    }
+    let snapshot = snapshot();
+    // The release can have come after the system's start, and before the evaluation that would have noted that.
+    let ended_at = record.finding(&record.host.id, FindingId::TENANT_SYSTEM).map(|flag| flag.at);
+    let is_released_since = ended_at < instance.deletion_requested_at;
+    rules.lets_system_start(&snapshot) || (is_released_since && rules.is_in_state_of_use(&snapshot))
+}
+
+/// Returns the quarantine that keeps a tenant's system off the admin network.
+pub(crate) fn quarantine_until_restart() -> Quarantine {
+    Quarantine { reason: Some(QUARANTINE_REASON.to_owned()) }
+}
+
+/// True if the host has that quarantine, and has been restarted or is back on its tenant's network.
+pub(crate) fn is_quarantine_over(record: &HostRecord) -> bool {
+    let reason = record.host.quarantine.as_ref().and_then(|quarantine| quarantine.reason.as_deref());
+    reason == Some(QUARANTINE_REASON) && (!may_run(record) || !record.host.use_admin_network)
+}
