@@ -17,7 +17,7 @@ use crate::{
 
 #[derive(clap::Subcommand)]
 pub(crate) enum InterlockCommand {
-    /// Lists the held hosts, and what the rules have used of their budget of interruptions
+    /// Lists the held hosts, and what the rules have used of their budgets
     List,
     /// Lets a held host through once
     #[command(after_help = "Example:\n  sitectl interlock pass host-1 wipe --reason 'the disk is new'")]
@@ -25,7 +25,7 @@ pub(crate) enum InterlockCommand {
         /// The host, by machine id or name
         host: String,
         /// The interlock that holds it
-        #[arg(value_parser = app::Interlock::ALL.map(app::Interlock::name))]
+        #[arg(value_parser = Vec::from_iter(app::Interlock::all().map(app::Interlock::name)))]
         interlock: String,
         /// Does not ask on a terminal
         #[arg(long)]
@@ -36,7 +36,7 @@ pub(crate) enum InterlockCommand {
         /// The host, by machine id or name
         host: String,
     },
-    /// Gives the rules a new budget of interruptions, after they have been stopped
+    /// Gives the rules a new budget of interruptions or retirements, after they have been stopped
     Resume {
         /// Does not ask on a terminal
         #[arg(long)]
@@ -87,17 +87,16 @@ pub(crate) async fn run(
             format.answer(&request, |request| format!("{} goes back to its tenant", one_line(&request.host)))
         }
         InterlockCommand::Resume { yes } => {
-            if asks(yes) {
-                let site = list(&mut controller).await?;
-                let next: Vec<_> = site.hosts.iter().filter(|held| held.interlock == "budget").map(whose).collect();
-                if !next.is_empty() {
-                    let (budget, next) = (site.max_interruptions, next.join("\n  "));
-                    terminal::confirm(&format!("The rules then interrupt up to {budget} of\n  {next}"), "resume")?;
-                }
+            let site = list(&mut controller).await?;
+            let mut warnings = Vec::new();
+            warnings.extend(resume_warning(&site, "budget", "interrupt", site.max_interruptions));
+            warnings.extend(resume_warning(&site, "fleet", "retire", site.max_retirements));
+            if asks(yes) && !warnings.is_empty() {
+                terminal::confirm(&warnings.join("\n"), "resume")?;
             }
             let request = ResumeInterruptionsRequest {};
             controller.site.resume_interruptions(request).await.map_err(failure)?;
-            format.answer(&request, |_| "the rules have a new budget of interruptions".to_owned())
+            format.answer(&request, |_| format!("the rules have a new budget of {}", stopped(&site)))
         }
         InterlockCommand::NewSite { yes } => {
             if asks(yes) {
@@ -115,6 +114,26 @@ pub(crate) async fn run(
 async fn list(controller: &mut Controller) -> Result<Interlocks, Failure> {
     let failure = controller.failure();
     Ok(controller.site.list_interlocks(ListInterlocksRequest {}).await.map_err(failure)?.into_inner())
+}
+
+/// Says what a new budget does to the hosts that an interlock holds, if it holds any.
+fn resume_warning(site: &Interlocks, interlock: &str, verb: &str, budget: u32) -> Option<String> {
+    let next: Vec<_> = site.hosts.iter().filter(|held| held.interlock == interlock).map(whose).collect();
+    if next.is_empty() {
+        return None;
+    }
+    Some(format!("The rules then {verb} up to {budget} of\n  {}", next.join("\n  ")))
+}
+
+/// Names what a resume lets go on.
+fn stopped(site: &Interlocks) -> &'static str {
+    if site.retirements_stopped_at.is_empty() {
+        "interruptions"
+    } else if site.stopped_at.is_empty() {
+        "retirements"
+    } else {
+        "interruptions and retirements"
+    }
 }
 
 /// A held host with its instance and tenant.
@@ -142,6 +161,14 @@ fn overview(site: &Interlocks) -> String {
     lines.push(format!("interruptions that nobody has requested: {used} of {budget} within {window}"));
     if !site.stopped_at.is_empty() {
         lines.push(format!("they were stopped {}, until `sitectl interlock resume`", ago(&site.stopped_at, now)));
+    }
+    lines.push(format!(
+        "retirements that nobody has requested: {} of {} within {window}",
+        site.retirements, site.max_retirements
+    ));
+    if !site.retirements_stopped_at.is_empty() {
+        let since = ago(&site.retirements_stopped_at, now);
+        lines.push(format!("they were stopped {since}, until `sitectl interlock resume`"));
     }
     if site.undeclared {
         lines.push("the database began empty; if the site is new, say so: `sitectl interlock new-site`".to_owned());

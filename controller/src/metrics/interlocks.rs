@@ -16,7 +16,7 @@ struct OfInterlock {
 
 pub(super) fn register(registry: &mut Registry, store: &Store, stats: &SiteStats) {
     let held = Family::<OfInterlock, Gauge>::default();
-    for interlock in Interlock::ALL.map(Interlock::name) {
+    for interlock in Interlock::all().map(Interlock::name) {
         let hosts = stats.held_by_interlock.get(interlock).copied().unwrap_or_default();
         held.get_or_create(&OfInterlock { interlock }).set(hosts.cast_signed());
     }

@@ -7,6 +7,7 @@
 mod dpus;
 mod fallback;
 pub(crate) mod outcome;
+mod passing_over;
 
 use std::sync::Arc;
 

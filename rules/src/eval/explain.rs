@@ -7,7 +7,7 @@ use crate::{
         guard::{Guard, Polarity},
         pack::{Arm, Verb},
         snapshot::{HealthReport, Snapshot},
-        trace::{ArmResult, ArmTrace, Explanation, TraceStep},
+        trace::{ArmResult, ArmTrace, Decided, Explanation, TraceStep},
     },
 };
 
@@ -15,7 +15,10 @@ impl RuleSet {
     /// [`RuleSet::decide`] with everything that was read, for operators. Slower.
     #[must_use]
     pub fn explain(&self, snapshot: &Snapshot) -> Explanation {
-        let decided = self.decide(snapshot);
+        self.explanation(snapshot, self.decide(snapshot))
+    }
+
+    pub(super) fn explanation(&self, snapshot: &Snapshot, decided: Decided) -> Explanation {
         let env = self.env(snapshot);
         let sla_seconds = self.sla(snapshot);
         let elapsed = i64::try_from(snapshot.now.saturating_sub(snapshot.state.since) / 1_000_000).unwrap_or(i64::MAX);
@@ -99,7 +102,7 @@ impl RuleSet {
     }
 
     /// The facts behind the result of one arm.
-    fn evidence(&self, arm: &Arm, step: &TraceStep, env: &Env<'_>) -> Evidence {
+    pub(super) fn evidence(&self, arm: &Arm, step: &TraceStep, env: &Env<'_>) -> Evidence {
         let env = self.bind(step, env);
         let mut evidence = Evidence::default();
         let mut add = |more: Evidence| {

@@ -25,6 +25,7 @@ impl Site {
                     Interlock::Database => "holds for the database",
                     Interlock::Machine => "holds for another machine",
                     Interlock::Budget => "holds for the budget",
+                    Interlock::Fleet => "holds for the free fleet",
                     _ => "holds for a wipe",
                 });
             }

@@ -1,30 +1,39 @@
-//! Admits requested updates under the site's limit for concurrent ones.
+//! Admits requested updates under the site's limit for concurrent ones. Periodic work takes the same slots.
 
 use std::{
     collections::BTreeSet,
     sync::{Mutex, MutexGuard, PoisonError},
 };
 
-use fleet::{HostRecord, Request, UpdateSlot};
+use fleet::{HostRecord, Request, SiteCache, UpdateSlot};
 use proto::MachineId;
 use rules::RuleSet;
 use store::{DirtyHosts, Store, StoreError};
 
-use crate::rule_packs::ActiveRules;
+use super::free_share::FreeShare;
+use crate::rule_packs::{ActiveRules, RuleQueries};
 
 /// The rules' limit, and the fact by which a state waits for it.
-const LIMIT: &str = "max_concurrent_updates";
+pub(super) const LIMIT: &str = "max_concurrent_updates";
 const FACT: &str = "requests.update_queued";
 
 /// Most hosts that one evaluation wakes. Each of theirs wakes the next, so a raised limit costs no more for each.
-const MAX_WOKEN: usize = 16;
+pub(super) const MAX_WOKEN: usize = 16;
 
 #[derive(Default)]
 pub(super) struct UpdateSlots {
     /// Held from counting the slots until a grant is committed.
-    granting: tokio::sync::Mutex<()>,
+    pub(super) granting: tokio::sync::Mutex<Granting>,
     /// The hosts that were queued when last evaluated. Every host is evaluated after a start.
     queue: Mutex<BTreeSet<MachineId>>,
+}
+
+/// What only the one who grants or ends a slot may use.
+#[derive(Default)]
+pub(super) struct Granting {
+    pub(super) free_share: FreeShare,
+    /// The hosts whose automatic update waits because periodic work has taken their room in the free share.
+    pub(super) overtaken: BTreeSet<MachineId>,
 }
 
 impl UpdateSlots {
@@ -34,15 +43,23 @@ impl UpdateSlots {
         store: &Store,
         record: &HostRecord,
         rules: &RuleSet,
-        active: &ActiveRules,
+        queries: &RuleQueries,
     ) -> Result<bool, StoreError> {
+        let active = queries.rules();
         let host = &record.host.id;
         if !lacks_slot(record, active) || !rules.state_reads(&record.life.state, FACT) {
             self.forget(host);
             return Ok(false);
         }
-        let granting = self.granting.lock().await;
+        let mut granting = self.granting.lock().await;
         let slot = if free_slots(store, active).await? > 0 { UpdateSlot::Granted } else { UpdateSlot::Queued };
+        if slot == UpdateSlot::Granted
+            && is_overtaken(&mut granting.free_share, &*store.cached().await?, queries, record)
+        {
+            self.forget(host);
+            granting.overtaken.insert(host.clone());
+            return Ok(false);
+        }
         // Hosts that are only queued share their commits, and hold up no other evaluation.
         let _granting = (slot == UpdateSlot::Granted).then_some(granting);
         match slot {
@@ -75,6 +92,12 @@ impl UpdateSlots {
         Ok(())
     }
 
+    /// True if a slot is free that no requested update waits for.
+    pub(super) async fn has_spare_slot(&self, store: &Store, active: &ActiveRules) -> Result<bool, StoreError> {
+        let free = free_slots(store, active).await?;
+        Ok(free > self.queue().len() as u64)
+    }
+
     pub(super) fn forget(&self, host: &MachineId) {
         self.queue().remove(host);
     }
@@ -87,6 +110,15 @@ impl UpdateSlots {
 /// Whether a host has an update that is due, and no slot for it.
 pub(super) fn lacks_slot(record: &HostRecord, active: &ActiveRules) -> bool {
     record.due_updates().next().is_some() && !record.holds_update_slot_with(active.of(record).purposes())
+}
+
+/// True if periodic work has used up the free share since this host was offered its automatic update.
+fn is_overtaken(share: &mut FreeShare, site: &SiteCache, queries: &RuleQueries, record: &HostRecord) -> bool {
+    let is_rival =
+        |other: &HostRecord| other.host.instance_type == record.host.instance_type && other.has_periodic_work_slot();
+    record.due_updates().all(|request| request.argument(Request::AUTOMATIC).is_some())
+        && site.all().iter().any(|other| is_rival(other))
+        && !share.can_spare(site, queries, record)
 }
 
 /// The limit is that of the active rules, also for the hosts of a canary. Rules without one have no limit.

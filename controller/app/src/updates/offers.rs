@@ -7,12 +7,12 @@ use fleet::{
     hardware::{Installed, Standing},
 };
 
-use crate::firmware::progress::Progress;
+use crate::{firmware::progress::Progress, periodic_work};
 
 /// What a host does, the busiest first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Use {
-    /// It is in an update.
+    /// It is in an update, or in periodic work.
     Updating,
     /// It is free, and an update is requested.
     Requested,
@@ -50,7 +50,7 @@ pub(super) fn offers(hosts: &[Host<'_>], progress: &Progress, percent_free: usiz
     for host in hosts.iter().filter(|host| host.is_free && host.used <= Use::Free) {
         *room.entry(host.instance_type).or_default() += 1;
     }
-    room.values_mut().for_each(|free| *free -= *free * percent_free.min(100) / 100);
+    room.values_mut().for_each(|free| *free = periodic_work::room(*free, percent_free));
     let mut order: Vec<_> = hosts.iter().enumerate().collect();
     order.sort_by_key(|(_, host)| (host.used, host.standing.offered.is_empty()));
     let mut all = vec![Vec::new(); hosts.len()];

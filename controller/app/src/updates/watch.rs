@@ -29,11 +29,10 @@ use crate::{
         Catalogue, FirmwareUpdates,
         progress::{Progress, after_survey, follow},
     },
+    periodic_work,
     site::Site,
 };
 
-/// The rules' limit for the share of a type's free hosts that gets no offer.
-const PERCENT_FREE: &str = "percent_free_during_updates";
 /// At most this many hosts are read at a time.
 const MAX_SURVEYS: usize = 64;
 const SURVEY_TIME_LIMIT: Duration = Duration::from_secs(300);
@@ -186,6 +185,7 @@ impl UpdateWatch {
         let is_in_use = rules.is_for(Purpose::InUse, state);
         match &record.instance {
             _ if rules.purposes().is_update(state.as_str()) => Use::Updating,
+            None if record.has_periodic_work_slot() => Use::Updating,
             Some(instance) if is_in_use && instance.deletion_requested_at.is_none() => Use::Rented,
             None if is_free && record.due_updates().next().is_some() => Use::Requested,
             None if is_free && !is_withheld() => Use::Free,
@@ -225,9 +225,7 @@ impl UpdateWatch {
         if self.site.switches().outdated_firmware_prevents_allocations {
             return 0;
         }
-        let rules = self.site.packs().rules().current();
-        let limit = rules.limits().find(|(name, _)| *name == PERCENT_FREE);
-        limit.and_then(|(_, percent)| usize::try_from(percent).ok()).unwrap_or_default()
+        periodic_work::percent_free(&self.site.packs().rules().current())
     }
 
     async fn store(&self, changed: &[(&HostRecord, &Standing)]) -> Result<(), StoreError> {

@@ -120,7 +120,7 @@ impl CachedHosts {
         if record.fenced_dpu().is_some() {
             self.with_fenced_dpu.insert(host.clone());
         }
-        if record.update_slot() == Some(UpdateSlot::Granted) {
+        if record.update_slot() == Some(UpdateSlot::Granted) || record.has_periodic_work_slot() {
             self.with_update_slot.insert(host.clone(), record.life.state.clone());
         }
         self.stats.count(&record, 1);

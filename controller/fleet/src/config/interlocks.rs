@@ -12,7 +12,10 @@ pub struct InterlockSettings {
     /// Interruptions of tenants that rules may cause within `window_secs` without anybody's request. One more stops all
     /// of them until `sitectl interlock resume`.
     pub max_interruptions: u16,
-    /// How long such an interruption counts, in seconds.
+    /// Hosts that rules may decommission, delete or reset within `window_secs` without anybody's request. One more stops
+    /// all such retirements until `sitectl interlock resume`.
+    pub max_retirements: u16,
+    /// How long such an interruption or retirement counts, in seconds.
     #[serde(deserialize_with = "types::Seconds::number")]
     pub window_secs: f64,
     /// Rules whose interruptions do not count, such as one that powers off on a leak: names of rules for any state, or
@@ -26,7 +29,13 @@ pub struct InterlockSettings {
 
 impl Default for InterlockSettings {
     fn default() -> Self {
-        Self { max_interruptions: 3, window_secs: 86_400.0, exempt_rules: Vec::new(), dpu_wait_secs: 75.0 }
+        Self {
+            max_interruptions: 3,
+            max_retirements: 1,
+            window_secs: 86_400.0,
+            exempt_rules: Vec::new(),
+            dpu_wait_secs: 75.0,
+        }
     }
 }
 

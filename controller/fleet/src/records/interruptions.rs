@@ -1,4 +1,4 @@
-//! The site's count of interruptions of tenants that nobody has requested.
+//! The site's count of interruptions of tenants that nobody has requested. Retirements of hosts are counted alike.
 
 use std::time::Duration;
 

@@ -1,10 +1,12 @@
 //! A host's place under the site's limit for concurrent updates.
 //!
-//! It is kept as an argument of the host's update requests, so it survives a restart and ends with them.
+//! It is kept as an argument of the host's update requests, so it survives a restart and ends with them. Periodic work
+//! has no request, so its slot is a finding.
 
 use rules::Purposes;
 
 use super::{
+    finding::FindingId,
     host_record::HostRecord,
     request::{Request, RequestKind},
 };
@@ -55,6 +57,11 @@ impl HostRecord {
     /// The slot of these requests; `None` until the reconciler has seen one.
     pub fn update_slot(&self) -> Option<UpdateSlot> {
         self.due_updates().filter_map(UpdateSlot::of).max()
+    }
+
+    /// True if the host has a slot for periodic work, such as a rotation of old passwords.
+    pub fn has_periodic_work_slot(&self) -> bool {
+        self.finding(&self.host.id, FindingId::PERIODIC_WORK_SLOT).is_some()
     }
 
     /// True if the host is in a state of an update, under a pack that declares no purposes. [`Purposes::is_update`]

@@ -19,11 +19,27 @@ const DECLARED: &str = "declared new";
 pub(super) const LAST_RESTORE: &str = "last_restored_at";
 /// Site note with [`Interruptions`], as JSON.
 const INTERRUPTIONS: &str = "interruptions";
+/// Site note with the count of retirements, in the same form.
+const RETIREMENTS: &str = "retirements";
 
 impl Tx {
     /// The stored count of interruptions.
     pub async fn interruptions(&mut self) -> Result<Interruptions> {
-        let Some(note) = self.site_note(INTERRUPTIONS).await? else { return Ok(Interruptions::default()) };
+        self.count_note(INTERRUPTIONS).await
+    }
+
+    /// The stored count of hosts that the rules have retired unasked.
+    pub async fn retirements(&mut self) -> Result<Interruptions> {
+        self.count_note(RETIREMENTS).await
+    }
+
+    /// Stores the count of retirements. After the commit, call [`Store::remember_retirements`].
+    pub async fn put_retirements(&mut self, count: &Interruptions) -> Result<()> {
+        self.put_site_note(RETIREMENTS, &to_json("value", count)?).await
+    }
+
+    async fn count_note(&mut self, name: &str) -> Result<Interruptions> {
+        let Some(note) = self.site_note(name).await? else { return Ok(Interruptions::default()) };
         serde_json::from_str(&note)
             .map_err(|error| StoreError::Unreadable { column: "value", fault: error.to_string() })
     }
@@ -63,7 +79,9 @@ impl Store {
         let undeclared_since = tx.time_note(EMPTY_START).await?;
         let restored_at = tx.time_note(LAST_RESTORE).await?.max(self.paused_since());
         let interruptions = tx.interruptions().await?;
-        *self.notes() = SiteNotes { undeclared_since, restored_at, interruptions, unknown_tenant_at: None };
+        let retirements = tx.retirements().await?;
+        *self.notes() =
+            SiteNotes { undeclared_since, restored_at, interruptions, retirements, unknown_tenant_at: None };
         Ok(())
     }
 
@@ -102,6 +120,19 @@ impl Store {
         let mut notes = self.notes();
         if count.revision > notes.interruptions.revision {
             notes.interruptions = count;
+        }
+    }
+
+    /// The count of retirements, from memory.
+    pub fn retirements(&self) -> Interruptions {
+        self.notes().retirements.clone()
+    }
+
+    /// Takes a committed count of retirements into memory, unless a later one is there.
+    pub fn remember_retirements(&self, count: Interruptions) {
+        let mut notes = self.notes();
+        if count.revision > notes.retirements.revision {
+            notes.retirements = count;
         }
     }
 

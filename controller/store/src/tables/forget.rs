@@ -73,6 +73,9 @@ impl Tx {
         let instance = self.instance_on(id).await?;
         let due = |finding: &Finding| finding.is(rules::Host::cleaning_due) && finding.value == true;
         let cleaning_due = instance.is_some() || self.findings(id).await?.iter().any(due);
+        if cleaning_due {
+            self.note_unwiped(id).await?;
+        }
         self.note_forgotten(Forgotten {
             id,
             name: &host.name,

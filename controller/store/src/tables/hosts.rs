@@ -55,6 +55,7 @@ impl Tx {
         let bmc = self.row_of(&new.id, &new.bmc)?;
         let oob_macs = new.oob_macs.as_ref().map(|macs| to_json("oob_macs", macs)).transpose()?;
         let before = self.dpu_positions(&new.id).await?;
+        self.note_unwiped_of_earlier_releases().await?;
         let past = self.past_versions(new).await?;
         let mut added = match &known {
             None => {
@@ -110,6 +111,10 @@ impl Tx {
             if self.add_dpu(&new.id, position, dpu).await? && added == Added::Unchanged {
                 added = Added::Changed;
             }
+        }
+        // A tenant's host is wiped after its release anyway.
+        if added != Added::Unchanged && self.instance_on(&new.id).await?.is_none() {
+            self.inherit_wipes(&[new], now).await?;
         }
         if let Some(host) = known
             && (host.name != new.name || self.dpu_positions(&new.id).await? != before)

@@ -53,6 +53,7 @@ mod results;
 mod security_groups;
 mod site_notes;
 mod tenants;
+mod unwiped;
 mod usage;
 mod validation_runs;
 mod vpc_prefixes;

@@ -60,6 +60,8 @@ impl Tx {
             query.execute(&mut *self.inner).await.map_err(taken_or_failed("host", "one of those to add", DOING))?;
         }
         self.mark_new(purposes, hosts, now).await?;
+        self.note_unwiped_of_earlier_releases().await?;
+        self.inherit_wipes(hosts, now).await?;
         let dpus: Vec<(&NewHost, usize, &NewDpu)> = hosts
             .iter()
             .flat_map(|host| host.dpus.iter().enumerate().map(|(place, dpu)| (*host, place, dpu)))

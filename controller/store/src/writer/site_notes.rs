@@ -13,4 +13,5 @@ pub(crate) struct SiteNotes {
     /// When a DPU last called that serves a tenant of whom the site knows nothing. It is not stored.
     pub(crate) unknown_tenant_at: Option<Timestamp>,
     pub(crate) interruptions: Interruptions,
+    pub(crate) retirements: Interruptions,
 }

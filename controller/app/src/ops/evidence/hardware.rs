@@ -10,7 +10,7 @@ use types::Timestamp;
 
 use super::hardware_report::{MAX_COMPONENTS, parse_inventory, parse_system};
 use crate::{
-    facts,
+    facts, findings,
     ops::{
         caller::{Caller, Permission},
         context::Operations,
@@ -60,6 +60,9 @@ impl Operations {
         (hardware.system, hardware.inventory, hardware.reported_at) = (system, Some(inventory), now.to_string());
         hardware.matched_sku = self.matched_sku(&record, &hardware);
         tx.put_hardware(id, &hardware, now).await?;
+        if is_first {
+            tx.inherit_wipe_by_inventory(id, &HardwareSummary::of(&hardware), now).await?;
+        }
         tx.commit().await
     }
 
@@ -105,7 +108,7 @@ impl Operations {
 /// What is stored of a host's hardware. After a cleaning that was reported by other means, no disk is new any more.
 pub(super) async fn stored_hardware(tx: &mut Tx, record: &HostRecord) -> Result<Option<StoredHardware>, OpError> {
     let mut stored = tx.hardware(&record.host.id).await?;
-    if let Some(stored) = stored.as_mut().filter(|_| !facts::is_cleaning_due(record)) {
+    if let Some(stored) = stored.as_mut().filter(|_| !findings::is_cleaning_due(record)) {
         stored.disks.accept_new();
     }
     Ok(stored)

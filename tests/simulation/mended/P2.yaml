@@ -1,9 +1,8 @@
 title: One rule can decommission, delete or reset the whole free fleet unasked
-shows:
-  - {check: free_fleet, says: ["after edited rules have moved or deleted each"]}
 events:
   - rule_edits:
       do: add_line
+      ran_before: true
       line: >-
         any_state("retire").within("Ready").go("Decommissioning/SuppressingSiteExplorer")
         .when(|h| !h.instance.present && "eol=yes" in h.host.labels);
