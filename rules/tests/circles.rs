@@ -40,7 +40,7 @@ fn a_way_there_and_back_is_a_circle_unless_something_ends_it() {
     for (there, back, circles) in [
         ("when(|h| marked(h))", "when(|h| h.requests.retry)", 1),
         ("when(|h| marked(h))", "when(|h| h.state.elapsed >= seconds(30))", 1),
-        (r#"when(|h| marked(h)).does("act")"#, "when(|h| marked(h))", 1),
+        (r#"when(|h| marked(h) && !h.instance.present).does("act")"#, "when(|h| marked(h))", 1),
         ("when(|h| marked(h))", "unless(|h| marked(h))", 0),
         ("when(|h| h.state.elapsed >= days(1))", "when(|h| marked(h))", 0),
         ("when(|h| h.requests.maintenance_since_state_change)", "when(|h| marked(h))", 0),
