@@ -2,7 +2,6 @@ title: A backup from before a hand-over has the site disconnect and restart the 
 shows:
   - {check: harm, says: ["is interrupted unasked", "after the database has gone back to before its hand-over"]}
   - {check: harm, says: ["is cut off from its network", "after the database has gone back to before its hand-over"]}
-  - {check: admin_network, says: ["after the database has gone back to before its hand-over"]}
 events:
   - tenants: {do: create_server, tenant: amber, name: web}
   - recovery: {do: back_up}

@@ -19,9 +19,6 @@ const DPU_BOOT: Duration = Duration::from_secs(150);
 /// Interruptions that can come before a requested restart without counting, as docs/interlocks.md says.
 const BEFORE_A_RESTART: u8 = 2;
 
-/// The invariant by which a pack promises to need no budget.
-const NO_INTERRUPTIONS: &str = "never(\"A tenant's running system is interrupted unasked\")";
-
 impl Site {
     /// The tenant that runs on a host.
     fn tenant_on(&self, at: usize) -> Option<&Rental> {
@@ -92,15 +89,18 @@ impl Site {
         if !careless.spend_interruption(now) {
             self.harm(at, &format!("is interrupted beyond the budget by {doing} at {bmc}"));
         } else if self.forbids_interruptions() {
-            self.harm(at, &format!("is interrupted unasked, against an invariant, by {doing} at {bmc}"));
+            self.harm(at, &format!("is interrupted unasked, against a proof, by {doing} at {bmc}"));
         }
         self.say(&format!("a tenant is interrupted by {doing} at {bmc}"), "");
         self.count("tenants interrupted");
         Ok(())
     }
 
+    /// True if a proof has promised that the rules need no budget. A search applies its mistakes despite the proof.
     fn forbids_interruptions(&self) -> bool {
-        self.setup.packs[0].files.iter().any(|file| file.text.contains(NO_INTERRUPTIONS))
+        let rules = self.controller.rules.current();
+        let has_exemption = rules.sources().values().any(|text| text.contains(".may_interrupt("));
+        self.setup.year.is_some() && !self.world.rule_edits.has_run_unproved_pack && !has_exemption
     }
 
     /// A host in an instance's network has nobody else's data. An instance that has ended gets nothing from a host that
