@@ -23,12 +23,20 @@ use super::{
 };
 use crate::{access::Gatekeeper, listen::TlsFiles};
 
+/// What the caller of a check reads.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Wanted {
+    Everything,
+    /// The proofs of the active pack are left out, because they take long and can only warn.
+    Faults,
+}
+
 /// Checks each part of a configuration, with all files that it names. The start is rehearsed in memory, on a copy of
 /// the database.
 pub async fn check_config(config: &Config) -> Vec<(&'static str, Checked)> {
     match inputs::read_site_file(config).await {
-        Ok(file) => check_with(config, Ok(file.as_ref())).await,
-        Err(error) => check_with(config, Err(error)).await,
+        Ok(file) => check_with(config, Ok(file.as_ref()), Wanted::Everything).await,
+        Err(error) => check_with(config, Err(error), Wanted::Everything).await,
     }
 }
 
@@ -36,6 +44,7 @@ pub async fn check_config(config: &Config) -> Vec<(&'static str, Checked)> {
 pub(super) async fn check_with(
     config: &Config,
     file: Result<Option<&SiteInput>, ServeError>,
+    wanted: Wanted,
 ) -> Vec<(&'static str, Checked)> {
     let mut found: Vec<_> = addresses(config).map(|(key, address)| (key, listening(address))).collect();
     found.extend(shared_ports(config));
@@ -91,6 +100,7 @@ pub(super) async fn check_with(
     let kept = is_from_first_release.then(|| first_release::keep_defaults(&mut config.clone())).flatten();
     found.extend(kept.map(|warning| ("bmc", Checked::Warning(warning.to_owned()))));
     let active = inspected.and_then(|inspected| inspected.active_pack);
+    let needs_proofs = active.is_none() || wanted == Wanted::Everything;
     let baseline = if active.is_some() { Baseline::Itself } else { Baseline::FirstStart };
     let rules = RulePacks::check(active, &inputs::rule_settings(config)).map_err(ServeError::Rules);
     let rules = keep(&mut found, "rules", rules, |(rules, _)| format!("{:.12} loads", rules.hash()));
@@ -99,9 +109,13 @@ pub(super) async fn check_with(
         return found;
     };
     found.extend(warnings.into_iter().map(|warning| ("rules", Checked::Warning(warning))));
-    match prove_for_start(&rules, baseline, config.rules.as_deref(), &config.interlocks.exempt_rules) {
-        Ok(unproved) => found.extend(unproved.iter().map(|warning| ("rules", Checked::Warning(warning.to_string())))),
-        Err(refusal) => found.push(("rules", Checked::Wrong(refusal.into()))),
+    if needs_proofs {
+        match prove_for_start(&rules, baseline, config.rules.as_deref(), &config.interlocks.exempt_rules) {
+            Ok(unproved) => {
+                found.extend(unproved.iter().map(|warning| ("rules", Checked::Warning(warning.to_string()))))
+            }
+            Err(refusal) => found.push(("rules", Checked::Wrong(refusal.into()))),
+        }
     }
     found.extend(check_rule_settings::failing_guards(config, &rules).map(|fault| (check_rule_settings::PART, fault)));
     let mut switches = config.site.clone();

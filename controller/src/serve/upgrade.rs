@@ -4,10 +4,11 @@ use std::{path::Path, time::Duration};
 
 use fleet::Config;
 use store::Store;
+use tokio::runtime::{Handle, RuntimeFlavor};
 use tracing::warn;
 
 use super::{
-    check::{before_writing, check_with},
+    check::{Wanted, before_writing, check_with},
     check_rule_settings,
     checked::Checked,
     error::ServeError,
@@ -40,7 +41,7 @@ pub(super) async fn prepare(config: &Config, file: Option<&SiteInput>) -> Result
     }
     // A standby may have waited for weeks.
     let current = if config.standby { read_site_file(config).await? } else { None };
-    check(config, current.as_ref().or(file)).await?;
+    beside_other_tasks(check(config, current.as_ref().or(file))).await?;
     before_writing(config)?;
     match path {
         Some(path) => {
@@ -54,6 +55,16 @@ pub(super) async fn prepare(config: &Config, file: Option<&SiteInput>) -> Result
     Ok(())
 }
 
+/// Awaits work that computes for seconds. On a worker of the runtime, it could stall the task that keeps the leader lock.
+async fn beside_other_tasks<T>(work: impl Future<Output = T>) -> T {
+    let runtime = Handle::current();
+    if runtime.runtime_flavor() == RuntimeFlavor::MultiThread {
+        tokio::task::block_in_place(|| runtime.block_on(work))
+    } else {
+        work.await
+    }
+}
+
 /// The schema of a database that lacks migrations. If it cannot be read, opening it reports why.
 async fn former_schema(config: &Config) -> Option<usize> {
     let inspected = Store::inspect(&config.database).await.ok()??;
@@ -61,7 +72,7 @@ async fn former_schema(config: &Config) -> Option<usize> {
 }
 
 async fn check(config: &Config, file: Option<&SiteInput>) -> Result<(), ServeError> {
-    for (part, checked) in check_with(config, Ok(file)).await {
+    for (part, checked) in check_with(config, Ok(file), Wanted::Faults).await {
         // The start has checked the clients already, and goes on with an expired certificate.
         if let Checked::Wrong(error) = checked
             && part != "clients"
