@@ -42,7 +42,7 @@
 
 - scenario: a change counts as healthy only after a while
   start: nothing
-  settings: { period: { post_config_check_secs: 3, loop_secs: 30, longest_backoff_secs: 60 } }
+  settings: { period: { post_config_check_secs: 60, loop_secs: 120, longest_backoff_secs: 120 } }
   steps:
     # The end of the wait is reported at once.
     - controller: V1
@@ -50,7 +50,14 @@
         reported: V1
         alerts: [PostConfigCheckWait]
         report: { /dpu_health/alerts/0/classifications: [PreventAllocations, PreventHostStateChanges] }
-        next_within_secs: 3
+        next_within_secs: 60
+
+- scenario: the wait after a change ends by itself
+  start: nothing
+  settings: { period: { post_config_check_secs: 3, loop_secs: 30, longest_backoff_secs: 60 } }
+  steps:
+    - controller: V1
+      then: { reported: V1 }
     - in_time: true
       then: { healthy: true, alerts: [] }
     # A version alone is no change.
