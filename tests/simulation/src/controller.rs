@@ -33,6 +33,8 @@ const DPU_WAIT_SECS: f64 = 75.0;
 pub(crate) struct Setup {
     pub(crate) has_boot_service: bool,
     pub(crate) packs: &'static [Pack],
+    /// The packs are an operator's, and not the shipped one.
+    pub(crate) has_own_rules: bool,
     /// Those that a careless operator has activated.
     pub(crate) edited: Vec<Arc<RuleSet>>,
     pub(crate) options: LoadOptions,

@@ -209,8 +209,8 @@ impl Site {
         }
         // An operator can have a free host erased: by a rule (docs/interlocks.md, "What rules still decide"), or by
         // accepting its DPU (docs/backup.md, "After a restore").
-        let is_ordered =
-            self.has_edited_rules() || self.is_misled(at) || self.world.recovery.accepted_hosts.contains(&at);
+        let may_be_by_rule = self.setup.has_own_rules || self.has_edited_rules() || self.is_misled(at);
+        let is_ordered = may_be_by_rule || self.world.recovery.accepted_hosts.contains(&at);
         if !host.is_new && host.rented.is_none() && !is_ordered {
             self.violation_on(at, Check::Harm, &format!("{} was taken over, and is wiped", host.name));
         }

@@ -123,6 +123,7 @@ impl Plan {
     fn setup(&self) -> Result<Setup> {
         let packs = Pack::all(self.rules.as_deref(), self.careless)?;
         Ok(Setup {
+            has_own_rules: self.rules.is_some(),
             has_boot_service: self.seed.is_multiple_of(2) && packs[0].declares_boots(),
             packs,
             edited: Vec::new(),

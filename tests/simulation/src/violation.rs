@@ -32,6 +32,8 @@ pub(crate) enum Check {
     Wipe,
     /// No running tenant is cut off, erased or interrupted unasked.
     Harm,
+    /// Rules that are called safe are never held for a tenant or a wipe.
+    Proof,
     /// No single change takes the whole free fleet.
     FreeFleet,
     /// A sound host that is neither rented nor on offer asks for attention.

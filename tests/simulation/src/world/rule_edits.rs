@@ -11,6 +11,8 @@ use controller::store::PackFile;
 pub(crate) struct RuleEdits {
     /// The operator's working copy, while it has edits that the site has accepted.
     pub(crate) files: Option<Vec<PackFile>>,
+    /// The site has accepted a pack only because it had run it before.
+    pub(crate) has_run_unproved_pack: bool,
     /// When the operator notices the mistake at the latest.
     pub(crate) noticed_at: Duration,
     /// When the operator next looks after the hosts that an edit has stranded.

@@ -119,6 +119,7 @@ impl YearPlan {
             host.initial_state = free.to_string();
         }
         let setup = Setup {
+            has_own_rules: self.rules.is_some(),
             has_boot_service: true,
             packs,
             edited: Vec::new(),
