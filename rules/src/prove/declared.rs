@@ -10,7 +10,8 @@ use crate::ir::{
 
 /// The formulas of a state's time limit. Equal ones are the same limit.
 pub(super) fn time_limit(behaviour: &Behaviour<'_>) -> impl PartialEq + use<> {
-    let (encoder, pack) = (&behaviour.of_host, behaviour.of_host.subject.pack);
+    let encoder = &behaviour.of_host;
+    let pack = encoder.subject.pack;
     let suspended = || pack.no_sla_while.as_ref().map(|guard| encoder.guard(guard, UNBOUND));
     behaviour.state.sla.as_ref().map(|limit| (encoder.value(&limit.expr, UNBOUND), suspended()))
 }
@@ -46,7 +47,9 @@ pub(super) fn declared_changes(old: &Pack, new: &Pack) -> BTreeMap<&'static str,
         ("has states of DPUs in another order", reordered.collect()),
     ];
     let mut all: BTreeMap<_, _> = all.into_iter().filter(|(_, states)| !states.is_empty()).collect();
-    all.extend((old.impacts != new.impacts).then(|| ("gives actions another class", Vec::new())));
+    if old.impacts != new.impacts {
+        all.insert("gives actions another class", Vec::new());
+    }
     let mut of_alerts = Purpose::all().filter(|purpose| purpose.kind() != PurposeKind::State);
     if of_alerts.any(|purpose| old.purposes.patterns(purpose).ne(new.purposes.patterns(purpose))) {
         all.insert("gives probes or classifications other purposes", Vec::new());
@@ -55,9 +58,8 @@ pub(super) fn declared_changes(old: &Pack, new: &Pack) -> BTreeMap<&'static str,
     let differs = |old: &BTreeMap<_, i64>, new: &BTreeMap<_, i64>| {
         old.iter().any(|(name, was)| new.get(name).is_some_and(|is| is != was))
     };
-    all.extend(
-        (differs(&old.timeouts, &new.timeouts) || differs(&old.limits, &new.limits))
-            .then(|| ("has other times or limits", Vec::new())),
-    );
+    if differs(&old.timeouts, &new.timeouts) || differs(&old.limits, &new.limits) {
+        all.insert("has other times or limits", Vec::new());
+    }
     all
 }

@@ -134,7 +134,8 @@ pub(super) fn candidates(
         }
     }
     let operands = near.iter().filter_map(|term| term.value(&|unknown| value_of(unknown, host, given))?.ok());
-    let (mut numbers, mut texts) = (BTreeSet::from([0]), BTreeSet::new());
+    let mut numbers = BTreeSet::from([0]);
+    let mut texts = BTreeSet::new();
     for operand in operands {
         match operand {
             Operand::Int(number) => drop(numbers.insert(number)),

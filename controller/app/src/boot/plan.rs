@@ -9,7 +9,7 @@ use rules::{BootTarget, Purpose, RuleSet, StatePath};
 use types::Timestamp;
 
 use super::service::BootService;
-use crate::{facts::is_cleaning_due, interlocks::is_handed_over};
+use crate::{findings::is_cleaning_due, interlocks::is_handed_over};
 
 /// How a request is known to be a host's.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -9,10 +9,7 @@ use fleet::{
 use rules::{Purpose, RuleSet};
 use types::Components;
 
-/// Whether a host has to be cleaned before it gets a tenant.
-pub(crate) fn is_cleaning_due(record: &HostRecord) -> bool {
-    record.finding(&record.host.id, rules::Host::cleaning_due).is_some_and(|finding| finding.value == true)
-}
+use crate::findings::is_cleaning_due;
 
 /// How a host's serials contradict the one that it is listed with.
 pub(crate) fn serial_mismatch(host: &Host, hardware: &HardwareSummary) -> Option<String> {

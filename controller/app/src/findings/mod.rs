@@ -5,10 +5,15 @@ mod decommission;
 mod rollout;
 
 use attestation::Challenged;
-use fleet::TypedFinding;
+use fleet::{HostRecord, TypedFinding};
 
 pub(crate) use decommission::{DHCP_REPORTS, DhcpReport, DhcpReports, FACTORY_RESET, is_factory_reset};
 pub(crate) use rollout::{DatedMark, Reached};
 
 /// The challenge that the host's next quote has to answer, whatever comes of that.
 pub(crate) const CHALLENGED: TypedFinding<Challenged> = TypedFinding::named("boot.challenged");
+
+/// Whether a host has to be cleaned before it gets a tenant.
+pub(crate) fn is_cleaning_due(record: &HostRecord) -> bool {
+    record.finding(&record.host.id, rules::Host::cleaning_due).is_some_and(|finding| finding.value == true)
+}

@@ -108,7 +108,9 @@ impl Operations {
 /// What is stored of a host's hardware. After a cleaning that was reported by other means, no disk is new any more.
 pub(super) async fn stored_hardware(tx: &mut Tx, record: &HostRecord) -> Result<Option<StoredHardware>, OpError> {
     let mut stored = tx.hardware(&record.host.id).await?;
-    if let Some(stored) = stored.as_mut().filter(|_| !findings::is_cleaning_due(record)) {
+    if let Some(stored) = &mut stored
+        && !findings::is_cleaning_due(record)
+    {
         stored.disks.accept_new();
     }
     Ok(stored)
