@@ -1,6 +1,6 @@
 //! The start on a database of a former release. That release cannot undo a migration, so all checks come before it.
 
-use std::{path::Path, time::Duration};
+use std::{path::Path, pin::Pin, time::Duration};
 
 use fleet::Config;
 use store::Store;
@@ -41,7 +41,7 @@ pub(super) async fn prepare(config: &Config, file: Option<&SiteInput>) -> Result
     }
     // A standby may have waited for weeks.
     let current = if config.standby { read_site_file(config).await? } else { None };
-    beside_other_tasks(check(config, current.as_ref().or(file))).await?;
+    beside_other_tasks(Box::pin(check(config, current.as_ref().or(file)))).await?;
     before_writing(config)?;
     match path {
         Some(path) => {
@@ -56,7 +56,8 @@ pub(super) async fn prepare(config: &Config, file: Option<&SiteInput>) -> Result
 }
 
 /// Awaits work that computes for seconds. On a worker of the runtime, it could stall the task that keeps the leader lock.
-async fn beside_other_tasks<T>(work: impl Future<Output = T>) -> T {
+/// The work is boxed, because each call on its way would otherwise copy it onto the stack.
+async fn beside_other_tasks<T>(work: Pin<Box<impl Future<Output = T>>>) -> T {
     let runtime = Handle::current();
     if runtime.runtime_flavor() == RuntimeFlavor::MultiThread {
         tokio::task::block_in_place(|| runtime.block_on(work))
