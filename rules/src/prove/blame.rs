@@ -1,7 +1,7 @@
 //! Finds what two packs do differently in each state, and the edit that causes it.
 //!
-//! Arms are tried in order. So a host that is decided otherwise ends at an edited arm of the new pack, or used to end at
-//! one of the old. If it does neither, the cause is outside the arms, as in a health report.
+//! Arms are tried in order. So a host that is decided otherwise ends at an edited arm, in the new pack or in the
+//! old one. If it does so in neither, the cause is outside the arms, as in a health report.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -33,7 +33,7 @@ pub(super) struct EditedArm {
     pub(super) edit: Edit,
     pub(super) old: Option<usize>,
     pub(super) new: Option<usize>,
-    /// The unchanged arms that it used to come before, by their numbers in the new pack.
+    /// The unchanged arms that follow it in the old pack, by their numbers in the new pack.
     pub(super) shielded: Vec<usize>,
 }
 
