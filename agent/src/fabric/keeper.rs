@@ -12,9 +12,9 @@ use types::{infiniband::Opening, steady_now};
 use super::{
     ledger::Ledger,
     link::ControllerLink,
-    manager::{FabricFault, Manager},
+    manager::{FabricFault, Manager, Managers},
     settings::Period,
-    wanted::Wanted,
+    wanted::{Wanted, partitions_of},
 };
 use crate::controller::Retry;
 
@@ -42,6 +42,9 @@ pub(super) struct Keeper<M> {
     is_survey_old: bool,
     reads_all: bool,
     openings: BTreeSet<Opening>,
+    managers: Managers,
+    /// The agent is a standby's, and no port has answered it. Usually only the master has paths to the hosts.
+    lacks_paths: bool,
     applying: Retry<()>,
     repairing: Retry<()>,
     faults: Faults,
@@ -56,6 +59,8 @@ struct Faults {
     restore: Option<FabricFault>,
     apply: Option<FabricFault>,
     read: Option<FabricFault>,
+    /// This fault does not concern isolation, so it holds nothing up.
+    limits: Option<FabricFault>,
 }
 
 fn elapsed(since: Instant) -> Duration {
@@ -75,6 +80,8 @@ impl<M: Manager> Keeper<M> {
             is_survey_old: false,
             reads_all: false,
             openings: BTreeSet::new(),
+            managers: Managers::default(),
+            lacks_paths: false,
             applying: Retry::new(period.poll, period.survey),
             repairing: Retry::new(SETTLING, Duration::from_secs(300)),
             faults: Faults::default(),
@@ -116,7 +123,7 @@ impl<M: Manager> Keeper<M> {
             self.ledger.doubt_all();
         }
         self.faults.restore = restored.err();
-        let known = self.offered.as_ref().map(|(wanted, _)| wanted).or(self.applied.as_ref());
+        let known = self.newest();
         let fetched = match link.fetch(known.map_or("", |wanted| &wanted.version)).await {
             Ok(fetched) => fetched.map(Wanted::of).transpose(),
             Err(fault) => {
@@ -133,6 +140,11 @@ impl<M: Manager> Keeper<M> {
             self.faults.read = Some(fault);
         }
         self.report(link).await
+    }
+
+    /// Returns the last configuration that was fetched.
+    fn newest(&self) -> Option<&Wanted> {
+        self.offered.as_ref().map(|(wanted, _)| wanted).or(self.applied.as_ref())
     }
 
     /// Applies the newest configuration once no newer one follows, or else repairs drift.
@@ -164,6 +176,7 @@ impl<M: Manager> Keeper<M> {
             self.applying.failed((), now);
             return;
         }
+        self.faults.limits = self.manager.keep_limits(wanted.pool).await.err();
         self.applying.reset();
         self.changed_at = steady_now();
         if let Some((wanted, _)) = self.offered.take() {
@@ -177,25 +190,43 @@ impl<M: Manager> Keeper<M> {
         let Some(wanted) = self.applied.as_ref() else { return Ok(()) };
         let is_urgent = self.is_survey_old || self.faults.read.is_some() || self.ledger.needs_survey();
         let pause = if is_urgent { SURVEY_GAP.min(self.period.survey) } else { self.period.survey };
-        if self.surveyed_at.is_none_or(|at| elapsed(at) >= pause) {
+        let is_survey_due = self.surveyed_at.is_none_or(|at| elapsed(at) >= pause);
+        if is_survey_due {
             let survey = self.manager.survey().await;
             self.surveyed_at = Some(steady_now());
             let survey = survey?;
+            if survey.managers.master() != self.managers.master() {
+                // Another master has written all tables anew.
+                self.ledger.forget_readings();
+                self.lacks_paths = survey.managers.is_standby(&self.manager.own_ports().await);
+            }
+            self.managers = survey.managers;
+            self.faults.limits = self.manager.keep_limits(wanted.pool).await.err();
             (self.openings, self.reads_all, self.is_survey_old, self.faults.read) =
                 (survey.openings, survey.has_tables, false, None);
+            self.ledger.take_cables(survey.cables);
             self.ledger.surveyed(
                 survey.ports,
                 wanted,
                 if self.reads_all { usize::MAX } else { self.period.ports_per_survey.get() },
             );
         }
-        let due = self.ledger.due(if self.reads_all { usize::MAX } else { PORTS_PER_PASS });
+        let most = if self.reads_all {
+            usize::MAX
+        } else if self.lacks_paths {
+            // One port after each survey shows whether that has changed.
+            usize::from(is_survey_due)
+        } else {
+            PORTS_PER_PASS
+        };
+        let due = self.ledger.due(most);
         if due.is_empty() {
             return Ok(());
         }
         let is_settling = elapsed(self.changed_at) < SETTLING;
         for reading in self.manager.read(&due).await? {
-            self.is_survey_old |= is_settling && reading.link() != Link::Active;
+            self.lacks_paths &= reading.link() != Link::Active;
+            self.is_survey_old |= is_settling && !self.lacks_paths && reading.link() != Link::Active;
             self.ledger.record(reading, wanted, is_settling);
         }
         Ok(())
@@ -203,7 +234,12 @@ impl<M: Manager> Keeper<M> {
 
     /// Reports if anything has changed, or the heartbeat is due.
     async fn report(&mut self, link: &mut impl ControllerLink) -> String {
-        let Faults { config, restore, apply, read } = &self.faults;
+        let own_ports = self.manager.own_ports().await;
+        let Faults { config, restore, apply, read, limits } = &self.faults;
+        let partitions = match (self.manager.configured(), self.newest()) {
+            (Some(members), Some(wanted)) if config.is_none() => Some(partitions_of(members, wanted.pool)),
+            _ => None,
+        };
         let fault =
             [read, config, apply, restore].into_iter().flatten().next().map(ToString::to_string).unwrap_or_default();
         let status = FabricStatus {
@@ -211,6 +247,13 @@ impl<M: Manager> Keeper<M> {
             fault: fault.clone(),
             is_read: self.surveyed_at.is_some() && read.is_none(),
             openings: self.openings.iter().map(|opening| opening.name().to_owned()).collect(),
+            own_ports: own_ports.iter().map(|guid| guid.number()).collect(),
+            managers: self.managers.seen.clone(),
+            managers_fault: self.managers.fault.clone().unwrap_or_default(),
+            is_configured: partitions.is_some(),
+            partitions: partitions.unwrap_or_default(),
+            has_default_servers: self.manager.has_default_servers(),
+            limits_fault: limits.as_ref().map(ToString::to_string).unwrap_or_default(),
             ..self.ledger.status()
         };
         if self.reported.as_ref().is_some_and(|(last, at)| *last == status && elapsed(*at) < HEARTBEAT) {

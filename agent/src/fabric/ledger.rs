@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use proto::fabric::{FabricStatus, PortReading, port_reading::Link};
+use proto::fabric::{CableReading, FabricStatus, PortReading, port_reading::Link};
 use types::infiniband::{Guid, PKey};
 
 use super::{
@@ -36,6 +36,8 @@ pub(super) struct Ledger {
     entries: BTreeMap<Guid, Entry>,
     /// The ports of the last survey, with their LIDs.
     present: BTreeMap<Guid, u16>,
+    /// The cables of the last survey, by GUID.
+    cables: BTreeMap<u64, CableReading>,
     turns: u64,
 }
 
@@ -62,6 +64,9 @@ impl Ledger {
             let version = wanted.ports.get(guid).map(|(_, version)| *version);
             if entry.version != version {
                 (entry.version, entry.reading, entry.due) = (version, None, Due::Now);
+            } else if entry.reading.as_ref().is_some_and(|reading| has_drifted(*guid, reading, wanted)) {
+                // A key that the controller has held back comes without a new version.
+                entry.due = Due::Now;
             }
             if let Wish::Only(key) = wanted.wish(*guid) {
                 entry.keys.extend(key);
@@ -100,6 +105,16 @@ impl Ledger {
         rest.into_iter().take(oldest).for_each(|(_, entry)| entry.due = Due::Soon);
     }
 
+    /// Takes in the cables of a survey. A port on another cable faces another table, so it becomes due.
+    pub(super) fn take_cables(&mut self, cables: Vec<CableReading>) {
+        for cable in cables.iter().filter(|cable| self.cables.get(&cable.guid) != Some(cable)) {
+            if let Some(entry) = Guid::new(cable.guid).and_then(|guid| self.entries.get_mut(&guid)) {
+                entry.due = Due::Now;
+            }
+        }
+        self.cables = cables.into_iter().map(|cable| (cable.guid, cable)).collect();
+    }
+
     /// Any port may have changed.
     pub(super) fn doubt_all(&mut self) {
         self.entries.values_mut().for_each(|entry| entry.due = entry.due.min(Due::Soon));
@@ -108,6 +123,7 @@ impl Ledger {
     /// The fabric has not answered, so what was read is old.
     pub(super) fn forget_readings(&mut self) {
         self.present.clear();
+        self.cables.clear();
         self.entries.values_mut().for_each(|entry| (entry.reading, entry.due) = (None, Due::Now));
     }
 
@@ -150,6 +166,7 @@ impl Ledger {
         let keys = BTreeSet::from_iter(self.entries.values().flat_map(|entry| &entry.keys));
         FabricStatus {
             ports: self.entries.values().filter_map(stamped).collect(),
+            cables: self.cables.values().copied().collect(),
             pkeys_in_use: keys.iter().map(ToString::to_string).collect(),
             is_complete: self.entries.iter().all(|(guid, entry)| entry.turn > 0 || !self.present.contains_key(guid)),
             ..Default::default()

@@ -2,10 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use proto::fabric::{PortReading, port_reading::Link};
-use types::infiniband::{Guid, Opening};
+use proto::fabric::{CableReading, PortReading, SeenManager, port_reading::Link};
+use types::infiniband::{Guid, KeyPool, Opening};
 
-use super::wanted::Wanted;
+use super::wanted::{Members, Wanted};
 
 /// Why the fabric cannot be changed or read. Operators read it after "as", so it names its subject, and has no secret.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -17,13 +17,53 @@ pub(super) struct FabricFault(pub(super) String);
 pub(super) struct Survey {
     /// The ports that it has, with their LIDs.
     pub(super) ports: BTreeMap<Guid, u16>,
+    /// The cables of those ports, as far as the subnet manager tells them.
+    pub(super) cables: Vec<CableReading>,
     /// What the subnet manager's settings leave open.
     pub(super) openings: BTreeSet<Opening>,
     /// Reading a port costs nothing, so all are read.
     pub(super) has_tables: bool,
+    pub(super) managers: Managers,
+}
+
+/// The subnet managers on the fabric. UFM lists none.
+#[derive(Debug, Default)]
+pub(super) struct Managers {
+    pub(super) seen: Vec<SeenManager>,
+    /// The list may lack some for this reason.
+    pub(super) fault: Option<String>,
+}
+
+impl Managers {
+    /// Returns true if the master is known to run on none of these ports.
+    pub(super) fn is_standby(&self, own_ports: &[Guid]) -> bool {
+        !own_ports.is_empty() && own_ports.iter().all(|port| Some(port.number()) != self.master())
+    }
+
+    pub(super) fn master(&self) -> Option<u64> {
+        self.seen.iter().find(|manager| manager.is_master).map(|manager| manager.guid)
+    }
 }
 
 pub(super) trait Manager {
+    /// Returns the ports of the subnet manager's server, as far as they are known.
+    async fn own_ports(&mut self) -> Vec<Guid> {
+        Vec::new()
+    }
+
+    /// Returns the members that the subnet manager has been given, or `None` if the last attempt has failed.
+    fn configured(&self) -> Option<&Members>;
+
+    /// Returns true if servers of the site are known to be full members of the default partition.
+    fn has_default_servers(&self) -> bool {
+        false
+    }
+
+    /// Reads the MTU and the rate of the pool's partitions and corrects them, if `apply` does not see to that.
+    async fn keep_limits(&self, _pool: KeyPool) -> Result<(), FabricFault> {
+        Ok(())
+    }
+
     /// Gives ports their keys, and takes all others of the pool away. With `insist`, it also repeats what it has done.
     async fn apply(&mut self, wanted: &Wanted, insist: bool) -> Result<(), FabricFault>;
 

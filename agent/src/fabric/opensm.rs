@@ -9,16 +9,17 @@ use std::{
 };
 
 use anyhow::Context as _;
-use proto::fabric::{PortReading, port_reading::Link};
+use proto::fabric::{CableReading, PortReading, SeenManager, port_reading::Link};
 use tokio::task::JoinSet;
 use types::infiniband::{Guid, KeyPool, Opening, PKey};
 
 use super::{
     hangup,
-    manager::{FabricFault, Manager, Survey, are_default_keys, number, with_tables, without_tables},
+    limits::Limits,
+    manager::{FabricFault, Manager, Managers, Survey, are_default_keys, number, with_tables, without_tables},
     partitions_file::{BUILT_IN, members_in, render},
     settings::OpenSmSettings,
-    wanted::Wanted,
+    wanted::{Members, Wanted},
 };
 use crate::{
     MAX_FILE_BYTES,
@@ -26,6 +27,7 @@ use crate::{
     parse::{
         ParseFault,
         ib_diags::{Cable, cables, pkey_table, switch_port},
+        ib_managers::{local_ports, manager_lids, master_guid, port_guid},
         opensm::option,
     },
     state::{write_private, write_public},
@@ -40,10 +42,19 @@ const READING_LIMIT: Duration = Duration::from_secs(3);
 
 pub(super) struct OpenSm {
     settings: OpenSmSettings,
+    limits: Option<Limits>,
     template: String,
     /// A copy of the last file, which outlasts a restart.
     copy: PathBuf,
     written: Option<String>,
+    /// The text in `written` has these members.
+    members: Members,
+    /// The last configuration could not be rendered, or its copy not be stored.
+    is_outdated: bool,
+    /// OpenSM's file was last seen with the text in `written`.
+    is_installed: bool,
+    /// The ports of OpenSM's server, or why they are not known yet.
+    own_ports: Result<Vec<Guid>, String>,
     /// OpenSM may not have read the file.
     owes_signal: bool,
     diags: Arc<Diags>,
@@ -83,6 +94,10 @@ impl Diags {
     }
 }
 
+fn reported(cable: &Cable) -> CableReading {
+    CableReading { guid: cable.guid.number(), switch_guid: cable.switch_guid, switch_port: cable.switch_port.into() }
+}
+
 fn read_if_there(path: &Path) -> io::Result<Option<Vec<u8>>> {
     match types::read_file(path, MAX_FILE_BYTES) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
@@ -97,14 +112,14 @@ fn of_file(what: &'static str, path: &Path) -> impl Fn(io::Error) -> FabricFault
 
 impl OpenSm {
     /// Tries the template, so that a mistake in it shows at the start.
-    pub(super) fn open(settings: OpenSmSettings, state_dir: &Path) -> anyhow::Result<Self> {
+    pub(super) fn open(settings: OpenSmSettings, limits: Option<Limits>, state_dir: &Path) -> anyhow::Result<Self> {
         let read = |path: &PathBuf| {
             types::read_document(path, MAX_FILE_BYTES).with_context(|| format!("cannot read {}", path.display()))
         };
         let template = settings.template.as_ref().map_or(Ok(BUILT_IN.to_owned()), read)?.replace("\r\n", "\n");
         let key = (1..0x7fff).filter_map(PKey::new).find(|key| settings.fixed.iter().all(|fixed| fixed.pkey != *key));
         if let Some((pool, (key, guid))) = key.and_then(|key| KeyPool::new(key, key)).zip(key.zip(Guid::new(1))) {
-            render(&template, &settings, pool, &[(key, guid)].into())?;
+            render(&template, &settings, limits, pool, &[(key, guid)].into())?;
         }
         let copy = state_dir.join("partitions.conf");
         let config = state_dir.join("ibdiag.conf");
@@ -113,7 +128,24 @@ impl OpenSm {
             .and_then(|bytes| String::from_utf8(bytes).ok())
             .filter(|text| crate::parse::opensm::partitions(text).is_ok_and(|all| !all.is_empty()));
         let diags = Arc::new(Diags { prefix: settings.diags_prefix.clone(), config });
-        Ok(Self { settings, template, copy, written, owes_signal: false, diags, m_key: None, cables: BTreeMap::new() })
+        let members = members_in(written.as_deref().unwrap_or_default());
+        let own_ports =
+            if settings.ports.is_empty() { Err("it has not run yet".to_owned()) } else { Ok(settings.ports.clone()) };
+        Ok(Self {
+            settings,
+            limits,
+            template,
+            copy,
+            written,
+            members,
+            is_outdated: false,
+            is_installed: false,
+            own_ports,
+            owes_signal: false,
+            diags,
+            m_key: None,
+            cables: BTreeMap::new(),
+        })
     }
 
     /// The site's own file from before the agent is kept beside the new one.
@@ -132,8 +164,10 @@ impl OpenSm {
         let file = &self.settings.partitions_file;
         if read_if_there(file).ok().flatten().is_none_or(|bytes| bytes != text.as_bytes()) {
             self.owes_signal = true;
+            self.is_installed = false;
             write_public(file, text.as_bytes()).map_err(of_file("write", file))?;
         }
+        self.is_installed = true;
         if !self.owes_signal {
             return Ok(false);
         }
@@ -159,6 +193,36 @@ impl OpenSm {
         }
     }
 
+    /// Lists the subnet managers. The cables have to be current.
+    async fn managers(&self, master: Guid) -> Managers {
+        let mut managers = Managers::default();
+        match self.diags.ask("saquery", &["-s"], COMMAND_LIMIT, manager_lids).await {
+            Ok(lids) => {
+                for lid in lids {
+                    let guid = self.guid_of(lid).await;
+                    let is_master = guid == Some(master);
+                    managers.seen.push(SeenManager { guid: guid.map_or(0, Guid::number), lid: lid.into(), is_master });
+                }
+            }
+            Err(why) => managers.fault = Some(format!("`saquery -s` fails ({})", without_process(&why))),
+        }
+        if managers.master().is_none() {
+            managers.seen.push(SeenManager { guid: master.number(), lid: 0, is_master: true });
+        }
+        if let Err(why) = &self.own_ports {
+            managers.fault = Some(format!("`ibstat -p` fails ({})", without_process(why)));
+        }
+        managers
+    }
+
+    async fn guid_of(&self, lid: u16) -> Option<Guid> {
+        if let Some(cable) = self.cables.values().find(|cable| cable.lid == lid) {
+            return Some(cable.guid);
+        }
+        // A subnet manager can also run in a switch.
+        self.diags.ask("smpquery", &["nodeinfo", &lid.to_string()], COMMAND_LIMIT, port_guid).await.ok()
+    }
+
     /// What OpenSM's settings leave open. They also have the M_Key, which reading needs.
     fn read_settings(&mut self) -> Result<BTreeSet<Opening>, FabricFault> {
         let file = &self.settings.config_file;
@@ -180,17 +244,34 @@ impl OpenSm {
 }
 
 impl Manager for OpenSm {
+    async fn own_ports(&mut self) -> Vec<Guid> {
+        if self.own_ports.is_err() {
+            self.own_ports = self.diags.ask("ibstat", &["-p"], COMMAND_LIMIT, local_ports).await;
+        }
+        self.own_ports.clone().unwrap_or_default()
+    }
+
+    fn configured(&self) -> Option<&Members> {
+        if self.is_installed && !self.is_outdated { Some(&self.members) } else { None }
+    }
+
+    fn has_default_servers(&self) -> bool {
+        !self.settings.default_full.is_empty()
+    }
+
     async fn apply(&mut self, wanted: &Wanted, insist: bool) -> Result<(), FabricFault> {
-        let present = members_in(self.written.as_deref().unwrap_or_default());
-        let text = render(&self.template, &self.settings, wanted.pool, &wanted.members(&present));
+        self.is_outdated = true;
+        let text = render(&self.template, &self.settings, self.limits, wanted.pool, &wanted.members(&self.members));
         let text = text.map_err(|fault| FabricFault(fault.to_string()))?;
         if self.written.as_ref() != Some(&text) {
             if self.written.is_none() {
                 self.keep_original()?;
             }
             write_private(&self.copy, text.as_bytes()).map_err(of_file("write", &self.copy))?;
+            self.members = members_in(&text);
             self.written = Some(text);
         }
+        self.is_outdated = false;
         self.owes_signal |= insist;
         self.install().await.map(drop)
     }
@@ -201,21 +282,22 @@ impl Manager for OpenSm {
 
     async fn survey(&mut self) -> Result<Survey, FabricFault> {
         let openings = self.read_settings()?;
-        let is_master = self.diags.ask("sminfo", &[], COMMAND_LIMIT, |text| Ok(text.contains("SMINFO_MASTER"))).await;
-        match is_master {
-            Ok(true) => {}
-            Ok(false) => return Err(FabricFault("the subnet manager is not the master yet".to_owned())),
+        let master = match self.diags.ask("sminfo", &[], COMMAND_LIMIT, master_guid).await {
+            Ok(Some(master)) => master,
+            Ok(None) => return Err(FabricFault("the subnet manager is not the master yet".to_owned())),
             Err(why) => {
                 return Err(FabricFault(format!("the subnet manager does not answer ({})", without_process(&why))));
             }
-        }
+        };
         let found = self.diags.ask("ibnetdiscover", &["-p"], DISCOVERY_LIMIT, cables).await;
         let found = found.map_err(|why| FabricFault(format!("`ibnetdiscover` fails ({})", without_process(&why))))?;
         self.cables = found.into_iter().map(|cable| (cable.guid, cable)).collect();
         Ok(Survey {
             ports: self.cables.values().map(|cable| (cable.guid, cable.lid)).collect(),
+            cables: self.cables.values().map(reported).collect(),
             openings,
             has_tables: false,
+            managers: self.managers(master).await,
         })
     }
 
@@ -267,7 +349,7 @@ mod tests {
         fs::write(directory.path().join("partitions.conf"), "Default=0x7fff : ALL=limited, SELF=full ;\n").unwrap();
         let reload = Some(vec!["rm".to_owned(), marker.display().to_string()]);
         let settings = OpenSmSettings { partitions_file, reload, ..Default::default() };
-        let mut manager = OpenSm::open(settings, directory.path()).unwrap();
+        let mut manager = OpenSm::open(settings, None, directory.path()).unwrap();
         let fault = manager.restore().await.unwrap_err().to_string();
         assert!(fault.contains("cannot be signalled: `opensm.reload` fails"), "{fault}");
 

@@ -20,6 +20,7 @@ pub(crate) struct Cable {
     pub(crate) lid: u16,
     pub(crate) switch_lid: u16,
     pub(crate) switch_port: u8,
+    pub(crate) switch_guid: u64,
 }
 
 /// What `smpquery portinfo` says of a switch port.
@@ -49,10 +50,12 @@ pub(crate) fn cables(text: &str) -> Result<Vec<Cable>, ParseFault> {
     {
         let (rest, (lid, _, guid)) = preceded(tag("CA"), end).parse(line).map_err(|_| fault(line))?;
         let rest = rest.split('\'').next().unwrap_or_default();
-        let Ok((_, (switch_lid, switch_port, _))) = preceded((take_until(" - "), tag(" - SW")), end).parse(rest) else {
+        let Ok((_, (switch_lid, switch_port, switch_guid))) =
+            preceded((take_until(" - "), tag(" - SW")), end).parse(rest)
+        else {
             continue;
         };
-        found.extend(Guid::new(guid).map(|guid| Cable { guid, lid, switch_lid, switch_port }));
+        found.extend(Guid::new(guid).map(|guid| Cable { guid, lid, switch_lid, switch_port, switch_guid }));
     }
     Ok(found)
 }
@@ -105,7 +108,10 @@ mod tests {
                     SW     5  9 0x0000000000200002 4x SDR                                    'leaf0'\n\
                     CA     8  1 0x0002c90300000031 4x SDR                                    'x - SW 5 1 0x1'\n";
         let guid = Guid::new(0x0002_c903_0000_0021).unwrap();
-        assert_eq!(cables(text).unwrap(), [Cable { guid, lid: 7, switch_lid: 5, switch_port: 3 }]);
+        assert_eq!(
+            cables(text).unwrap(),
+            [Cable { guid, lid: 7, switch_lid: 5, switch_port: 3, switch_guid: 0x0020_0002 }]
+        );
         assert_eq!(cables("ibwarn: no port\n").unwrap_err().line, 1);
     }
 

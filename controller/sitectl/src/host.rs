@@ -12,8 +12,10 @@ mod groups;
 mod hardware;
 mod harm;
 mod history;
+mod leftovers;
 mod list;
 mod measured_boot;
+mod parts;
 mod power;
 mod request;
 mod search;
@@ -126,6 +128,8 @@ pub(crate) enum HostCommand {
     Wipes(wipes::WipesArgs),
     /// Records that a disk has left a host, so that its cleaning no longer fails for that disk
     ForgetDisk(wipes::ForgetDiskArgs),
+    /// Takes in replaced InfiniBand adapters and new cables, also under a tenant, or accepts that parts are gone
+    AcceptParts(parts::AcceptPartsArgs),
     /// Prints a host's entry for the site file or `host add --file`, without the BMCs' credentials
     Entry {
         /// Machine id or name
@@ -247,6 +251,7 @@ pub(crate) async fn run(command: HostCommand, mut controller: Controller, format
             .answer(&site.get_image_log(HostRef { host }).await.map_err(failure)?.into_inner(), history::image_log),
         HostCommand::Request(request) => request.run(controller, terms.needs_reason, format).await,
         HostCommand::Wipes(wipes) => wipes.run(controller, format).await,
+        HostCommand::AcceptParts(parts) => parts.run(controller, format).await,
         HostCommand::ForgetDisk(disk) => disk.run(controller, format).await,
         HostCommand::Entry { host } => {
             entry::text(&site.get_host_entry(HostRef { host }).await.map_err(failure)?.into_inner(), format)
@@ -308,13 +313,17 @@ pub(crate) fn show(host: &HostDetail) -> String {
     let waits = summary.requests.iter().filter(|request| !request.waits_for.is_empty());
     let waits: Vec<_> = waits.map(|request| format!("{} waits for {}", request.kind, request.waits_for)).collect();
     let network = if host.use_admin_network { "admin" } else { "tenant" };
+    let blocked = match summary.quarantine_leaves_open.as_str() {
+        "" => "all traffic is blocked".to_owned(),
+        open => format!("traffic is blocked, except {open}"),
+    };
     let quarantine = match host.quarantine_reason.as_str() {
         _ if !summary.quarantined => String::new(),
         _ if !summary.quarantine_waits_for.is_empty() => {
             format!("not in effect yet: it waits for {}", summary.quarantine_waits_for)
         }
-        "" => "all traffic is blocked".to_owned(),
-        reason => format!("all traffic is blocked: {reason}"),
+        "" => blocked,
+        reason => format!("{blocked}: {reason}"),
     };
     let mut parts = vec![fields(&[
         ("host", format!("{}  {}", summary.name, summary.machine_id)),

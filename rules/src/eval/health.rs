@@ -44,7 +44,8 @@ impl<'a> Contribution<'a> {
         if matches!(self.content, Content::Stored(_)) || !alert.message.contains('{') {
             return Cow::Borrowed(alert);
         }
-        let (message, since) = env.host.sensors.named_in(&env.host.infiniband.named_in(&alert.message));
+        let message = env.host.hardware.named_in(&env.host.infiniband.named_in(&alert.message));
+        let (message, since) = env.host.sensors.named_in(&message);
         Cow::Owned(HealthAlert { message, in_alert_since: since.map(Timestamp::from_micros), ..alert.clone() })
     }
 }

@@ -4,7 +4,8 @@ use std::sync::Arc;
 
 use fleet::{
     EventKind, FindingId, Host, HostRecord,
-    hardware::{HardwareSummary, SkuVerdict},
+    hardware::{HardwareSummary, MissingParts, SkuVerdict},
+    infiniband::{HostPorts, MissingPort},
 };
 use rules::{Purpose, RuleSet};
 use types::Components;
@@ -15,6 +16,13 @@ use crate::findings::is_cleaning_due;
 pub(crate) fn serial_mismatch(host: &Host, hardware: &HardwareSummary) -> Option<String> {
     let listed = host.serial().filter(|listed| hardware.contradicts(listed))?;
     Some(format!("listed with the serial {listed}, but reports {}", hardware.serials.join(", ")))
+}
+
+/// Names the parts that an earlier inventory of the host had, and its last one lacks.
+pub(crate) fn missing_parts(record: &HostRecord) -> Vec<String> {
+    let mut names = MissingParts::FINDING.read_or_default(record).unwrap_or_default().names();
+    names.extend(HostPorts::missing_of(record).iter().map(MissingPort::name));
+    names
 }
 
 /// The area `hardware`. In a site whose file has SKUs, the facts about them replace the reported ones in `validation`.
@@ -47,6 +55,7 @@ pub(super) fn hardware(record: &HostRecord, site: &rules::Site, validation: &mut
         gpus: int(Components::total(&bill.gpus)),
         model: bill.model,
         missing_disks: int(summary.missing_disks),
+        missing_parts: missing_parts(record),
         new_disks: if summary.new_disks > 0 && is_cleaning_due(record) { int(summary.new_disks) } else { 0 },
         serial_mismatch,
         only_4k_sectors: summary.only_4k_sectors,

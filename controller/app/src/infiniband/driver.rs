@@ -15,21 +15,16 @@
 //!
 //! 1. Each host's ports get their assignments, and then the agent's readings. A reading from before a new assignment is
 //!    thus ignored. If a host may have a tenant that the database does not know, its ports keep what they have, unless
-//!    the host is quarantined or being deleted by force.
-//! 2. The state of the whole fabric is worked out and copied to each host.
+//!    the host is quarantined or being deleted by force. A port on another host's cable always loses its key.
+//! 2. The subnet managers are counted, and the state of the whole fabric is copied to each host.
 //! 3. The hosts that have changed are stored. If another writer was faster, the pass ends and the next one starts over.
-//! 4. The configuration is published to the agent.
+//! 4. The configuration is published to the agents, without the keys that are contested after a restore.
 //! 5. Keys are freed, if the agent's report is of exactly that configuration.
 //!
 //! # Findings that cannot be read
 //!
 //! The ports of a host with any unreadable finding keep what they have, as in step 1. If the list of ports itself is
 //! unreadable, it is never stored, the agent is told the GUIDs that the host has claimed, and no key is freed.
-//!
-//! # Limits
-//!
-//! A restored backup lacks the assignments that were made after it. The driver does not check whether a key that it
-//! assigns is on other ports already.
 
 use std::{
     collections::{BTreeSet, HashMap},
@@ -40,7 +35,7 @@ use std::{
 use async_trait::async_trait;
 use fleet::{
     HostRecord, IbPartition, SiteCache,
-    infiniband::{FabricState, HostPorts, Membership, Standing},
+    infiniband::{Cabling, HostPorts, Membership, Standing},
 };
 use prost::Message as _;
 use proto::{
@@ -51,10 +46,18 @@ use sha2::{Digest as _, Sha256};
 use store::{DirtyHosts, Store, StoreError, Tx};
 use types::{
     Timestamp,
-    infiniband::{KeyPool, Opening, PKey},
+    infiniband::{Guid, KeyPool},
 };
 
-use super::exchange::Exchange;
+use super::{
+    contested::{NO_PARTITION, hold_back_contested},
+    examined::ExaminedHost,
+    exchange::{Assessment, Exchange},
+    keys::keys_on_fabric,
+    notes::{known_managers, note_freed_key, put_known_managers},
+    reports::{MAX_AGENT_SILENCE, is_of_master},
+    state::{fabric_state, note_outdated_managers, take_census},
+};
 use crate::{
     change::ChangeContext,
     driver::{Driver, Needs, PassError, Schedule},
@@ -65,36 +68,19 @@ use crate::{
 
 /// The driver checks this often whether the site or the agent's report has changed.
 const PASS_INTERVAL: Duration = Duration::from_millis(100);
-/// The fabric gets a fault if the agent has not reported for this long.
-const MAX_AGENT_SILENCE: Duration = Duration::from_secs(90);
 /// All hosts are examined at least this often, because new rules and the passing of time can change a membership too.
 const FULL_SCAN_INTERVAL: Duration = Duration::from_secs(5);
 /// One transaction changes at most this many hosts, so that other writers get their turn.
 const HOSTS_PER_COMMIT: usize = 100;
-/// The agent's fault is cut to this many characters.
-const MAX_FAULT_LENGTH: usize = 300;
-/// This key tells the agent to take a port out of all partitions of the pool.
-const NO_PARTITION: u32 = 0;
 /// A configuration's version consists of this many bytes of its SHA-256.
 const VERSION_BYTES: usize = 8;
-
-/// A host with ports, and what a pass has decided for them.
-struct ExaminedHost {
-    record: Arc<HostRecord>,
-    /// `record` has these ports.
-    stored: HostPorts,
-    /// The pass stores these ports in their place.
-    next: HostPorts,
-    /// The database may be wrong about the host, so the agent must leave its ports as they are.
-    keeps_keys: bool,
-    /// The stored ports cannot be read, so `stored` and `next` are empty.
-    is_unreadable: bool,
-}
 
 /// The inputs and results of the last complete pass, with which the next pass skips what has not changed.
 struct LastPass {
     full_scan_at: Instant,
     cache_revision: u64,
+    exchange_revision: u64,
+    known_managers: BTreeSet<Guid>,
     report: Option<Arc<FabricStatus>>,
     hosts: HashMap<MachineId, ExaminedHost>,
 }
@@ -114,7 +100,8 @@ pub struct Infiniband {
     packs: Arc<RulePacks>,
     exchange: Exchange,
     pool: KeyPool,
-    started_at: Timestamp,
+    /// Agents have been able to report to this controller since then.
+    leads_since: Instant,
     last_pass: Option<LastPass>,
 }
 
@@ -131,18 +118,27 @@ impl Driver for Infiniband {
     fn held_back(&mut self) {
         // Another controller may lead now, so the agent must not be served this one's configuration.
         self.last_pass = None;
+        self.leads_since = types::steady_now();
         self.exchange.publish(None);
     }
 
     async fn pass(&mut self) -> Result<(), PassError> {
         let cache = self.store.cached().await?;
         let cache_revision = cache.revision();
-        let (report, reported_at) = self.exchange.report().unzip();
+        let exchange_revision = self.exchange.revision();
+        let now = types::steady_now();
+        let reports = self.exchange.reports();
+        let report = reports.leading(now).map(|report| Arc::clone(&report.status));
 
         // `last_pass` is taken out, so that a pass that fails or is overtaken is followed by a full scan.
-        let mut full_scan_at = types::steady_now();
+        let last = self.last_pass.take().filter(|last| last.exchange_revision == exchange_revision);
+        let mut known_managers = match &last {
+            Some(last) => last.known_managers.clone(),
+            None => known_managers(&mut self.store.read().await?).await?,
+        };
+        let mut full_scan_at = now;
         let mut reusable = HashMap::new();
-        if let Some(last) = self.last_pass.take()
+        if let Some(last) = last
             && last.is_reusable(report.as_ref())
         {
             if last.cache_revision == cache_revision {
@@ -157,18 +153,31 @@ impl Driver for Infiniband {
         let mut deleted = cache.partitions.all();
         deleted.retain(|partition| partition.is_terminating);
         let mut hosts = self.examine_hosts(&cache, report.as_deref(), reusable).await;
+        locate_ports(&mut hosts, report.as_deref());
 
-        let fabric = fabric_state(&hosts, report.as_deref(), reported_at.unwrap_or(self.started_at));
+        let fresh_reports = reports.fresh(now);
+        let is_starting = now.saturating_duration_since(self.leads_since) <= MAX_AGENT_SILENCE;
+        let census = take_census(&hosts, &fresh_reports, &known_managers, is_starting);
+        if !census.attended().is_subset(&known_managers) {
+            known_managers = self.remember_managers(census.attended()).await?;
+        }
+        note_outdated_managers(&mut hosts, &fresh_reports, &known_managers);
+        let are_agents_silent = fresh_reports.is_empty() && (report.is_some() || !is_starting);
+        let fabric = fabric_state(&hosts, report.as_deref(), &census, are_agents_silent);
         for host in &mut hosts {
             host.next.fabric.clone_from(&fabric);
         }
-        self.exchange.set_state(fabric);
+
+        let mut config = self.agent_config(&hosts).await?;
+        let complete_report = self.exchange.last_complete_report();
+        let contested = hold_back_contested(&mut config, &hosts, complete_report.as_deref(), self.pool);
+        config.version = version_of(&config);
+        self.exchange.set_assessment(Assessment { state: fabric, census, contested });
 
         if !self.store_changed_hosts(&hosts).await? {
             return Ok(());
         }
 
-        let config = self.agent_config(&hosts).await?;
         let conclusive_report = report.as_deref().filter(|report| self.is_conclusive(report, &config));
         self.exchange.publish(Some(config));
         if let Some(report) = conclusive_report {
@@ -176,7 +185,8 @@ impl Driver for Infiniband {
         }
 
         let hosts = hosts.into_iter().map(|host| (host.record.host.id.clone(), host)).collect();
-        self.last_pass = Some(LastPass { full_scan_at, cache_revision, report, hosts });
+        self.last_pass =
+            Some(LastPass { full_scan_at, cache_revision, exchange_revision, known_managers, report, hosts });
         Ok(())
     }
 }
@@ -185,7 +195,16 @@ impl Infiniband {
     /// Returns `None` on a site without a fabric agent.
     pub(crate) fn new(store: Store, dirty: DirtyHosts, packs: Arc<RulePacks>, exchange: Exchange) -> Option<Self> {
         let pool = packs.switches().fabric.as_ref()?.pool;
-        Some(Self { store, dirty, packs, exchange, pool, started_at: Timestamp::now(), last_pass: None })
+        Some(Self { store, dirty, packs, exchange, pool, leads_since: types::steady_now(), last_pass: None })
+    }
+
+    /// Adds subnet managers to the known ones, and returns all of those.
+    async fn remember_managers(&self, mut managers: BTreeSet<Guid>) -> Result<BTreeSet<Guid>, StoreError> {
+        let mut tx = self.store.write().await?;
+        managers.extend(known_managers(&mut tx).await?);
+        put_known_managers(&mut tx, &managers).await?;
+        tx.commit().await?;
+        Ok(managers)
     }
 
     /// Examines every host that has reported ports. A result in `reusable` is kept if the host's record is unchanged.
@@ -227,8 +246,8 @@ impl Infiniband {
     ) -> Option<ExaminedHost> {
         let now = Timestamp::now();
         let standing = Standing::of(&record, self.packs.switches())?;
-        let may_have_unknown_tenant = self.store.paused_since().is_some()
-            || unknown_tenant_risk(&record, self.store.undeclared_since()).is_some();
+        let is_in_doubt = unknown_tenant_risk(&record, self.store.undeclared_since()).is_some();
+        let may_have_unknown_tenant = self.store.paused_since().is_some() || is_in_doubt;
         let is_held = may_have_unknown_tenant || Unreadable::first(&record).is_some();
         let keeps_keys = is_held && !standing.is_cut_off;
         let is_member = self.should_be_member(cache, &record, &standing, now)?;
@@ -236,7 +255,7 @@ impl Infiniband {
         let mut next = standing.stored.clone();
         for port in next.ports.iter_mut().filter(|port| port.taken_by.is_none()) {
             if !keeps_keys {
-                let asked = if is_member { standing.asked.get(&port.guid) } else { None };
+                let asked = if is_member && !port.place.is_misplaced() { standing.asked.get(&port.guid) } else { None };
                 let partition = asked.and_then(|id| cache.partitions.get(&id.to_string()).pop());
                 port.want(partition.as_deref().map(Membership::of), now);
             }
@@ -245,7 +264,14 @@ impl Infiniband {
             }
         }
         next.drop_gone();
-        Some(ExaminedHost { record, stored: standing.stored, next, keeps_keys, is_unreadable: standing.is_unreadable })
+        Some(ExaminedHost {
+            record,
+            stored: standing.stored,
+            next,
+            keeps_keys,
+            is_in_doubt,
+            is_unreadable: standing.is_unreadable,
+        })
     }
 
     /// Decides whether the host belongs in the partitions that its instance asks for. Returns `None` if the host turns
@@ -297,7 +323,7 @@ impl Infiniband {
         Ok(true)
     }
 
-    /// Returns the configuration for the agent. Its version is a digest of its content.
+    /// Returns the configuration for the agents, without a version.
     async fn agent_config(&self, hosts: &[ExaminedHost]) -> Result<FabricConfig, StoreError> {
         let mut ports = Vec::new();
         for host in hosts {
@@ -310,29 +336,27 @@ impl Infiniband {
             for port in host.next.ports.iter().filter(|port| port.taken_by.is_none()) {
                 let assigned = port.wanted.map_or(NO_PARTITION, |membership| membership.pkey.number().into());
                 // A port that is listed without any key keeps what it has.
-                let pkey = if host.keeps_keys { None } else { Some(assigned) };
+                let pkey = if host.keeps_keys && !port.place.is_misplaced() { None } else { Some(assigned) };
                 ports.push(WantedPort { guid: port.guid.number(), pkey, version: port.version });
             }
         }
         ports.sort_by_key(|port| port.guid);
         let (first_key, last_key) = self.pool.ends();
-        let mut config = FabricConfig {
+        Ok(FabricConfig {
             version: String::new(),
             first_pkey: first_key.number().into(),
             last_pkey: last_key.number().into(),
             ports,
             // After a restore or an empty start, the database may lack whole hosts that tenants are using.
             keeps_unlisted: self.store.paused_since().is_some() || self.store.undeclared_since().is_some(),
-        };
-        let digest = Sha256::digest(config.encode_to_vec());
-        config.version = data_encoding::HEXLOWER.encode(&digest[..VERSION_BYTES]);
-        Ok(config)
+        })
     }
 
-    /// Returns true if keys may be freed by this report: the agent has applied `config` and has read every port at
-    /// least once, and the site is not paused after a restore.
+    /// Returns true if keys may be freed by this report: the master's agent has applied `config` and has read every
+    /// port at least once, and the site is not paused after a restore.
     fn is_conclusive(&self, report: &FabricStatus, config: &FabricConfig) -> bool {
-        report.is_read && report.is_complete && report.version == config.version && self.store.paused_since().is_none()
+        let is_complete = is_of_master(report) && report.is_read && report.is_complete;
+        is_complete && report.version == config.version && self.store.paused_since().is_none()
     }
 
     /// Removes the deleted partitions whose keys neither a host's record nor the fabric has.
@@ -346,7 +370,7 @@ impl Infiniband {
         if deleted.is_empty() || hosts.iter().any(|host| host.is_unreadable) {
             return Ok(());
         }
-        let mut in_use: BTreeSet<PKey> = report.pkeys_in_use.iter().filter_map(|key| key.parse().ok()).collect();
+        let mut in_use = keys_on_fabric(report);
         for port in hosts.iter().flat_map(|host| &host.next.ports) {
             in_use.extend(port.keys());
         }
@@ -356,31 +380,30 @@ impl Infiniband {
             }
             let mut tx = self.store.write().await?;
             tx.remove_partition(partition.id).await?;
+            note_freed_key(&mut tx, partition.pkey).await?;
             tx.commit().await?;
         }
         Ok(())
     }
 }
 
-/// Returns the state of the whole fabric. While the agent cannot read the fabric, the stored openings stay. An
-/// *opening* is a way in which the fabric fails to isolate tenants.
-fn fabric_state(hosts: &[ExaminedHost], report: Option<&FabricStatus>, silent_since: Timestamp) -> FabricState {
-    // A host that has just reported its first ports has an empty copy, which must not hide a known opening.
-    let mut stored_copies = hosts.iter().map(|host| &host.stored.fabric);
-    let mut state = stored_copies.find(|copy| **copy != FabricState::default()).cloned().unwrap_or_default();
-    if let Some(report) = report {
-        state.fault = types::one_line(&report.fault).chars().take(MAX_FAULT_LENGTH).collect();
-        if report.is_read {
-            state.openings = report.openings.iter().filter_map(|name| name.parse::<Opening>().ok()).collect();
-            for port in hosts.iter().flat_map(|host| &host.next.ports) {
-                state.openings.extend(&port.openings);
-            }
-        }
+/// Returns a digest of a configuration that has no version yet.
+fn version_of(config: &FabricConfig) -> String {
+    let digest = Sha256::digest(config.encode_to_vec());
+    data_encoding::HEXLOWER.encode(&digest[..VERSION_BYTES])
+}
+
+/// Compares the reported cables with those that the hosts are known to have.
+fn locate_ports(hosts: &mut [ExaminedHost], report: Option<&FabricStatus>) {
+    let Some(report) = report.filter(|report| report.is_read) else { return };
+    let mut cabling = Cabling::of(report);
+    for host in hosts.iter() {
+        cabling.learn(&host.record.host.name, &host.stored);
     }
-    if Timestamp::now().since(silent_since) > MAX_AGENT_SILENCE {
-        state.fault = "`fabric-agent` does not report".to_owned();
+    let now = Timestamp::now();
+    for host in hosts {
+        cabling.locate(&mut host.next, now);
     }
-    state
 }
 
 /// Returns true if the host was deleted, or its stored ports were changed, since `record` was read.

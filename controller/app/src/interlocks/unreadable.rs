@@ -28,7 +28,7 @@ use serde::{Serialize, de::DeserializeOwned};
 use super::{pass::OperatorPass, retirement::Retirement, tenancy::Tenancy};
 use crate::{
     bmc_identity, findings,
-    firmware::{DpuUpdate, UpdateStep},
+    firmware::{DpuUpdate, SentFiles, UpdateStep},
     supernics,
 };
 
@@ -88,6 +88,7 @@ type Flag = TypedFinding<Option<bool>>;
 
 const BOOT_AGAIN: Repair = Repair::Discard("the host has to boot again to be measured");
 const FIRST_CONTACT: Repair = Repair::Discard("the BMC is trusted as at first contact: check its address before");
+const NO_PROOF: Repair = Repair::Discard("the last update of its firmware may prove nothing");
 const READ_AGAIN: Repair = Repair::Discard("it is unknown until the BMC is read again");
 
 /// The typed findings of a host, each with its repair.
@@ -103,9 +104,12 @@ const HOST_FINDINGS: &[(&dyn Key, Repair)] = &[
     (&HardwareSummary::FINDING, Repair::SummariseHardware),
     (&KnownFaults::FINDING, READ_AGAIN),
     (&hardware::KnownDetectors::FINDING, READ_AGAIN),
+    (&hardware::KnownParts::FINDING, READ_AGAIN),
+    (&hardware::MissingParts::FINDING, Repair::Discard("no part counts as missing: check the machine before")),
     (&hardware::Standing::FINDING, READ_AGAIN),
     (&hardware::Standing::EXCUSED, Repair::Discard("the host's failed updates stop other updates again")),
     (&UpdateStep::FINDING, READ_AGAIN),
+    (&SentFiles::FINDING, NO_PROOF),
     (&bmc_identity::IDENTITY, FIRST_CONTACT),
     (&bmc_identity::DOUBT, READ_AGAIN),
     (&boot::OFFERED, BOOT_AGAIN),
@@ -129,8 +133,12 @@ const HOST_FINDINGS: &[(&dyn Key, Repair)] = &[
 ];
 
 /// The typed findings of a DPU, each with its repair.
-const DPU_FINDINGS: &[(&dyn Key, Repair)] =
-    &[(&DpuUpdate::FINDING, READ_AGAIN), (&bmc_identity::IDENTITY, FIRST_CONTACT), (&bmc_identity::DOUBT, READ_AGAIN)];
+const DPU_FINDINGS: &[(&dyn Key, Repair)] = &[
+    (&DpuUpdate::FINDING, READ_AGAIN),
+    (&SentFiles::FINDING, NO_PROOF),
+    (&bmc_identity::IDENTITY, FIRST_CONTACT),
+    (&bmc_identity::DOUBT, READ_AGAIN),
+];
 
 /// A finding that holds its host.
 pub(crate) struct Unreadable<'a> {

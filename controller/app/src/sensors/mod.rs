@@ -18,11 +18,13 @@ mod account;
 mod admission;
 mod false_alarms;
 mod identities;
+mod lost_parts;
 mod on_request;
 mod storing;
 mod turns;
 mod watch;
 
+pub(crate) use self::admission::admit;
 pub use self::{
     identities::IdentityWatch,
     on_request::SensorQuery,

@@ -4,7 +4,7 @@ use std::{sync::Arc, time::Duration};
 
 use bmc::{
     BmcError,
-    sensors::{Fault, Health, LogEntry, Pace, Part, Reading, Sensors, faults},
+    sensors::{Fault, Health, LogEntry, Pace, Part, Reading, Sensors},
 };
 use fleet::{
     HostRecord,
@@ -14,7 +14,10 @@ use proto::site;
 use store::Store;
 use tokio::sync::{Semaphore, SemaphorePermit};
 
-use super::watch::{note_missing_detectors, pace};
+use super::{
+    lost_parts::note_lost_parts,
+    watch::{note_missing_detectors, pace},
+};
 use crate::{
     bmc_identity,
     ops::{Caller, OpError, Permission, cached_host},
@@ -59,7 +62,10 @@ impl SensorQuery {
         let query = self.begin(caller, host).await?;
         let mut reading = self.bmc.full(&query.record.host.bmc, &query.pace).await.map_err(unavailable)?;
         let known = KnownFaults::of(&query.record);
-        let mut all = faults(&reading.parts);
+        if self.is_watched {
+            note_lost_parts(&query.record, &mut reading);
+        }
+        let mut all = reading.faults();
         if self.is_watched {
             note_missing_detectors(&query.record, &KnownDetectors::shown_by(&reading), &mut reading);
             for stored in known.all() {

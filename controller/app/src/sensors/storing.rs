@@ -2,10 +2,10 @@
 
 use std::{collections::HashMap, sync::Arc};
 
-use bmc::sensors::FaultClass;
+use bmc::sensors::{FaultClass, Reading};
 use fleet::{
     Finding, FindingId, HostRecord,
-    hardware::{KnownDetectors, KnownFaults},
+    hardware::{KnownDetectors, KnownFaults, KnownParts},
 };
 use store::{Author, DirtyHosts, Store, StoreError};
 use types::Timestamp;
@@ -68,6 +68,18 @@ impl FaultWriter {
         }
         let Some(mut tx) = self.begin(record, None).await? else { return Ok(()) };
         tx.put_finding(&record.host.id, &KnownDetectors::FINDING.finding(shown, Timestamp::now())).await?;
+        tx.commit().await
+    }
+
+    /// Remembers the parts that a full pass has shown, beside those that are missing.
+    pub(super) async fn parts(&self, record: &HostRecord, reading: &Reading) -> Result<(), StoreError> {
+        let Ok(before) = KnownParts::FINDING.read_or_default(record) else { return Ok(()) };
+        let after = before.after(reading);
+        if after == before {
+            return Ok(());
+        }
+        let Some(mut tx) = self.begin(record, None).await? else { return Ok(()) };
+        tx.put_finding(&record.host.id, &KnownParts::FINDING.finding(&after, Timestamp::now())).await?;
         tx.commit().await
     }
 

@@ -45,6 +45,8 @@ pub(super) struct Turns {
     /// An operator has last asked for a retry at this time.
     retried_at: Option<Timestamp>,
     pub(super) account: Account,
+    /// The last full pass has found parts missing, which count only if the next one does so too.
+    pub(super) suspects_loss: bool,
 }
 
 fn digest(value: impl Hash) -> u64 {
@@ -67,6 +69,7 @@ impl Turns {
             calm_passes: SEARCH_PASSES + u32::try_from(digest(name) % u64::from(SEARCH_PASSES)).unwrap_or_default(),
             retried_at: None,
             account: Account::default(),
+            suspects_loss: false,
         }
     }
 
@@ -123,6 +126,7 @@ impl Turns {
             _ if self.is_outdated => Duration::ZERO,
             // A pass that was skipped or got no answer has cost next to nothing.
             _ if reading.parts.is_empty() => soon.min(settings.interval()),
+            Outlook::Settled if self.suspects_loss => soon,
             Outlook::Settled => settings.full_interval(),
             Outlook::Unsettled => soon,
             Outlook::Quiet(time) => soon.min(time),

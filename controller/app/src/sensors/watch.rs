@@ -22,6 +22,7 @@ use super::{
     account::Coverage,
     admission::{admit, check_bmc, is_leaving},
     false_alarms::is_ignored,
+    lost_parts::{needs_second_look, note_lost_parts},
     storing::FaultWriter,
     turns::{Outlook, Turns},
 };
@@ -254,6 +255,13 @@ impl SensorWatch {
         let lacks_detectors = pass == Pass::Quick && note_missing_detectors(&record, &detectors, &mut reading);
         if pass == Pass::Full {
             turns.account.check_links(&mut reading);
+            note_lost_parts(&record, &mut reading);
+            turns.suspects_loss = !turns.suspects_loss && needs_second_look(&record, &reading);
+            if turns.suspects_loss {
+                reading.missing.clear();
+            }
+        } else if turns.suspects_loss && record.instance.is_none() {
+            turns.hasten_full(now);
         }
         let before = KnownFaults::of(&record);
         let after = self.faults_after(&record, &before, pass, &reading);
@@ -275,6 +283,9 @@ impl SensorWatch {
                 turns.hasten_full(now);
             }
             self.list_at = now;
+        }
+        if pass == Pass::Full {
+            self.writer.parts(&record, &reading).await?;
         }
         self.writer.detectors(&record, &detectors).await?;
         self.writer.coverage(&record, coverage).await

@@ -44,13 +44,23 @@ pub struct Fault {
     pub class: FaultClass,
     /// The kind and name of its part, such as `drive Disk.Bay.0`.
     pub part: String,
-    /// The part's resource.
+    /// The part's resource; empty for a part that is missing.
     pub path: String,
     /// The BMC's reason; empty if it gives none.
     pub message: String,
 }
 
 impl Fault {
+    pub(super) fn of_missing_part(label: String) -> Self {
+        Self { class: FaultClass::Critical, part: label, path: String::new(), message: "it is missing".to_owned() }
+    }
+
+    /// Whether it says that the machine has lost a part.
+    #[must_use]
+    pub fn is_of_missing_part(&self) -> bool {
+        self.path.is_empty()
+    }
+
     /// Whether a quick pass finds and clears it.
     #[must_use]
     pub fn is_of_leak_detector(&self) -> bool {

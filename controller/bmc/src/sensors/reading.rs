@@ -1,7 +1,7 @@
 //! What a pass has read, and which faults that ends. Pure.
 
 use super::{
-    faults::{Fault, FaultClass, class_of},
+    faults::{Fault, FaultClass, class_of, faults},
     part::{Part, PartKind},
 };
 
@@ -40,6 +40,8 @@ pub struct Reading {
     pub unread: Vec<String>,
     /// The BMC links to these resources, but does not have them. Some BMCs always have a few such links.
     pub dead_links: Vec<String>,
+    /// The labels of parts that the machine has had and now lacks. A caller that knows its past fills them in.
+    pub missing: Vec<String>,
     /// A system is not on, so its BMC may call parts absent, or not list them.
     pub is_off: bool,
     /// For the next quick pass; `None` if that has to find it out again.
@@ -53,10 +55,21 @@ impl Reading {
         self.unread.is_empty() && !self.parts.is_empty()
     }
 
+    /// Returns the faults of its parts, followed by one for each missing part.
+    #[must_use]
+    pub fn faults(&self) -> Vec<Fault> {
+        let mut all = faults(&self.parts);
+        all.extend(self.missing.iter().cloned().map(Fault::of_missing_part));
+        all
+    }
+
     /// Whether it speaks for the end of an earlier fault that is not among its own. A part that is missing, out of order
     /// or without a verdict does not.
     #[must_use]
     pub fn shows_end_of(&self, fault: &Fault) -> bool {
+        if fault.is_of_missing_part() {
+            return self.is_complete() && !self.is_off;
+        }
         let Some(part) = self.part_with(fault) else {
             // An entry of a list of active faults has no other way to end.
             return fault.is_of(PartKind::Event) && self.is_complete() && !self.is_off;

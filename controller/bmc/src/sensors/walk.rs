@@ -268,6 +268,6 @@ impl<'a> Walk<'a> {
             layout = Some(Layout { expand: self.reader.expand, ..self.layout });
         }
         let Reader { unread, dead_links, .. } = self.reader;
-        Ok(Reading { parts: self.parts.all, unread, dead_links, is_off, layout })
+        Ok(Reading { parts: self.parts.all, unread, dead_links, missing: Vec::new(), is_off, layout })
     }
 }

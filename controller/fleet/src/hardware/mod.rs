@@ -4,8 +4,12 @@
 
 mod disks;
 mod firmware;
+mod firmware_trial;
+mod known_parts;
 mod leak_detectors;
+mod missing_parts;
 mod overview;
+mod pairing;
 mod sensors;
 mod stored;
 mod summary;
@@ -14,7 +18,10 @@ mod wipe;
 
 pub use disks::{DiskStatus, KnownDisk, KnownDisks, disk_name};
 pub use firmware::{Installed, Standing};
+pub use firmware_trial::{FirmwareStops, FirmwareTarget, Trial, TrialStage};
+pub use known_parts::KnownParts;
 pub use leak_detectors::KnownDetectors;
+pub use missing_parts::MissingParts;
 pub use overview::{disk_overview, disk_size, overview};
 pub use sensors::{KnownFault, KnownFaults, Pass};
 pub use stored::{StoredHardware, bill_of_materials};

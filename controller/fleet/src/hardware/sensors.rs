@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use bmc::sensors::{Fault, FaultClass, Reading, faults};
+use bmc::sensors::{Fault, FaultClass, Reading};
 use proto::site::HardwareFault;
 use serde::{Deserialize, Serialize};
 use types::Timestamp;
@@ -140,7 +140,7 @@ impl KnownFaults {
         now: Timestamp,
     ) -> Self {
         let mut found = Self::default();
-        for fault in faults(&reading.parts) {
+        for fault in reading.faults() {
             // A quick pass cannot tell why a system is bad.
             if pass == Pass::Quick && !fault.is_of_leak_detector() {
                 continue;
@@ -168,6 +168,14 @@ impl KnownFaults {
         all.truncate(MAX_FAULTS);
         all.sort_by(|one, other| one.fault.cmp(&other.fault));
         Self(all)
+    }
+
+    /// Removes all faults of the parts that are missing, and returns those parts' labels.
+    pub fn take_missing(&mut self) -> Vec<String> {
+        let missing = self.0.iter().filter(|known| known.fault.is_of_missing_part());
+        let labels = Vec::from_iter(missing.map(|known| known.fault.part.clone()));
+        self.0.retain(|known| !labels.contains(&known.fault.part));
+        labels
     }
 
     /// Sets or removes the waiver of the present faults of a part, which is named by its label or its path.

@@ -20,19 +20,25 @@
 //! 1. The host's inventory names its ports: [`HostPorts::take_inventory`].
 //! 2. The driver `infiniband` assigns each port a partition or none: [`Port::want`].
 //! 3. A reading confirms the assignment, or shows surplus keys: [`Port::take`].
-//! 4. [`Standing`] compares the stored ports with the instance's request, for rules, tenants and operators.
+//! 4. A port on another host's cable loses its assignment: [`Cabling::locate`].
+//! 5. [`Standing`] compares the stored ports with the instance's request, for rules, tenants and operators.
 //!
 //! # Limits
 //!
-//! A port is known by its GUID alone, so its partition follows an adapter that is moved to another cable. Keys outside
+//! An adapter takes its key along to another host's cable until the agent has reported that cable. Keys outside
 //! the pool are recorded but not judged.
 
+mod cabling;
+mod place;
 mod port;
 mod port_state;
 mod ports;
+mod repair;
 mod standing;
 
+pub use cabling::Cabling;
+pub use place::{Cable, Place};
 pub use port::{Link, Membership, Port};
 pub use port_state::PortState;
-pub use ports::{FabricState, HostPorts};
+pub use ports::{FabricState, HostPorts, MissingPort};
 pub use standing::Standing;

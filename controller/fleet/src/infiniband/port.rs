@@ -12,6 +12,7 @@ use types::{
     infiniband::{DEFAULT_KEY, FULL, Guid, KeyPool, Opening, PKey},
 };
 
+use super::place::Place;
 use crate::ids::IbPartitionId;
 
 /// A reading's fault is cut to this many characters.
@@ -77,6 +78,9 @@ pub struct Port {
     /// Another host, named here, reported this GUID first. The driver neither assigns nor reads such a port.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub taken_by: Option<String>,
+    /// The port belongs on this cable.
+    #[serde(default)]
+    pub place: Place,
     /// The port is assigned this partition. `None` means that it should have no key of the pool.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub wanted: Option<Membership>,
@@ -115,6 +119,7 @@ impl Port {
             is_spare: false,
             is_gone: false,
             taken_by: None,
+            place: Place::default(),
             wanted: None,
             version: now.micros(),
             link: Link::Unread,
@@ -130,6 +135,39 @@ impl Port {
     #[must_use]
     pub fn name(&self) -> String {
         format!("{} in {}", self.guid, self.slot)
+    }
+
+    /// Returns true if the host has the port, and no other host has its GUID.
+    pub(super) fn is_own(&self) -> bool {
+        !self.is_gone && self.taken_by.is_none()
+    }
+
+    /// Returns true if the host or the fabric has seen a link on the port.
+    pub(super) fn was_linked(&self) -> bool {
+        !self.is_down_for_host || self.place.cable.is_some() || matches!(self.link, Link::Active(_) | Link::Down)
+    }
+
+    /// Returns the port's LID if the port is active, unless it is on another host's cable.
+    #[must_use]
+    pub fn usable_lid(&self) -> Option<u16> {
+        match self.link {
+            Link::Active(lid) if !self.place.is_misplaced() => Some(lid),
+            _ => None,
+        }
+    }
+
+    /// Takes in what a later inventory says of the port. That inventory proves in which host the adapter is.
+    pub(super) fn update_from(&mut self, reported: Self) {
+        if self.is_gone || self.place.is_misplaced() || self.place.new_cable.is_some() {
+            self.place.is_vouched = true;
+            self.version = reported.version.max(self.version.saturating_add(1));
+        }
+        self.slot = reported.slot;
+        self.vendor = reported.vendor;
+        self.device = reported.device;
+        self.is_down_for_host = reported.is_down_for_host;
+        self.taken_by = reported.taken_by;
+        self.is_gone = false;
     }
 
     /// Returns every key of the pool that the port has or may have.
@@ -160,8 +198,8 @@ impl Port {
 
     /// Records a reading, unless the reading is of another version.
     ///
-    /// A reading clears a surplus key in two cases only: the tables of an active port lack it, or both the host and the
-    /// fabric have lost the port.
+    /// A reading clears a surplus key in two cases only: the tables of an active port lack it, or the host has lost the
+    /// port and it is not active.
     pub fn take(&mut self, reading: &PortReading, pool: KeyPool) {
         if reading.version != self.version {
             return;
@@ -188,6 +226,10 @@ impl Port {
     fn record_inactive(&mut self) {
         self.link = Link::Down;
         self.openings.clear();
+        if self.is_gone {
+            // UFM can go on listing a pulled adapter. The agent counts its key as in use until it is read without it.
+            self.surplus.clear();
+        }
     }
 
     fn record_absent(&mut self) {

@@ -22,6 +22,10 @@ pub enum PortState {
     Unused,
     /// Another host reported the port's GUID first.
     Conflict,
+    /// The port is on another host's cable.
+    Misplaced,
+    /// The port had a link, and the host's inventory lacks it.
+    Missing,
 }
 
 impl PortState {
@@ -36,6 +40,8 @@ impl PortState {
         Self::Unread,
         Self::Unused,
         Self::Conflict,
+        Self::Misplaced,
+        Self::Missing,
     ];
 
     /// Returns the word that operators see for this state.
@@ -51,6 +57,8 @@ impl PortState {
             Self::Unread => "unread",
             Self::Unused => "unused",
             Self::Conflict => "conflict",
+            Self::Misplaced => "misplaced",
+            Self::Missing => "missing",
         }
     }
 }

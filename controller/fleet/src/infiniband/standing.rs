@@ -35,6 +35,8 @@ pub struct Standing<'a> {
     pub is_cut_off: bool,
     /// The stored ports cannot be read. `stored` is empty then, although the host has ports that may have any key.
     pub is_unreadable: bool,
+    /// The host has no instance.
+    is_vacant: bool,
     settings: &'a FabricSettings,
     /// The host's SKU has no cable in these slots. `None` means that the host has no SKU.
     uncabled_slots: Option<&'a [String]>,
@@ -65,7 +67,16 @@ impl<'a> Standing<'a> {
 
         let uncabled_slots = if stored.ports.is_empty() { None } else { uncabled_slots(record, switches, settings) };
         let is_cut_off = record.host.quarantine.is_some() || record.request(RequestKind::ForceDelete).is_some();
-        Some(Self { stored, asked, missing, is_cut_off, is_unreadable, settings, uncabled_slots })
+        Some(Self {
+            stored,
+            asked,
+            missing,
+            is_cut_off,
+            is_unreadable,
+            is_vacant: record.instance.is_none(),
+            settings,
+            uncabled_slots,
+        })
     }
 
     /// Returns true if the port should have a cable, whether or not it has one.
@@ -114,6 +125,9 @@ impl<'a> Standing<'a> {
         if port.taken_by.is_some() {
             return PortState::Conflict;
         }
+        if port.place.is_misplaced() {
+            return PortState::Misplaced;
+        }
         match port.link {
             Link::Unread => PortState::Unread,
             Link::Absent if self.is_cabled(port) && !port.is_down_for_host => PortState::Unseen,
@@ -149,24 +163,39 @@ impl<'a> Standing<'a> {
         for _ in 0..self.missing {
             pending.push("a port that the host no longer has".to_owned());
         }
-        let mut unread = self.port_names(|port| self.state(port) == PortState::Unread);
+        let mut surplus = self.port_names(|port| self.is_surplus(port));
+        if self.is_vacant && surplus.is_empty() {
+            for manager in &self.stored.outdated_managers {
+                surplus.push(format!("its ports in the partitions of the subnet manager {manager}"));
+            }
+        }
+        // An earlier reading of a port that no longer answers is not enough for a new tenant.
+        let has_no_answer = |port: &Port| self.is_vacant && !port.fault.is_empty();
+        let mut unread = self.port_names(|port| self.state(port) == PortState::Unread || has_no_answer(port));
         if self.is_unreadable {
             unread.push("the ports whose stored list cannot be read".to_owned());
         }
+        let mut down = self.port_names(|port| self.state(port) == PortState::Down);
+        down.extend(self.stored.missing.iter().map(|port| format!("the missing {}", port.name())));
         let mut conflicts = Vec::new();
+        let mut recabled = Vec::new();
         for port in &self.stored.ports {
             if let Some(owner) = &port.taken_by {
                 conflicts.push(format!("{} is {owner}'s", port.name()));
             }
+            let with_name = |remark: String| format!("{} {remark}", port.name());
+            conflicts.extend(port.place.conflicts().into_iter().map(with_name));
+            recabled.extend(port.place.recabling().map(with_name));
         }
         rules::Infiniband {
             ports: i64::try_from(cabled_ports).unwrap_or(i64::MAX),
             pending,
-            surplus: self.port_names(|port| self.is_surplus(port)),
+            surplus,
             unread,
-            down: self.port_names(|port| self.state(port) == PortState::Down),
+            down,
             unseen: self.port_names(|port| self.state(port) == PortState::Unseen),
             conflicts,
+            recabled,
             openings: self.openings().map(Opening::describe).collect(),
             fault: self.stored.fabric.fault.clone(),
         }

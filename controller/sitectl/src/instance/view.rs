@@ -61,12 +61,20 @@ pub(crate) struct View {
     /// Why the quarantine of its host is not in effect yet.
     #[serde(skip_serializing_if = "String::is_empty")]
     quarantine_waits_for: String,
+    /// What its host still reaches in the quarantine.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    quarantine_leaves_open: String,
 }
+
+/// An InfiniBand port that is not active has this LID.
+const NO_LID: u32 = 0xffff;
 
 #[derive(Serialize)]
 struct InfinibandView {
     synced: bool,
     guids: Vec<String>,
+    /// So many of the ports are not active.
+    down: usize,
 }
 
 #[derive(Serialize)]
@@ -144,7 +152,9 @@ impl View {
             infiniband: status.infiniband.as_ref().map(|status| InfinibandView {
                 synced: status.configs_synced() == SyncState::Synced,
                 guids: status.ib_interfaces.iter().map(|port| port.guid().to_owned()).collect(),
+                down: status.ib_interfaces.iter().filter(|port| port.lid == NO_LID).count(),
             }),
+            quarantine_leaves_open: host.map(|host| host.quarantine_leaves_open.clone()).unwrap_or_default(),
             quarantine_waits_for: host.map(|host| host.quarantine_waits_for.clone()).unwrap_or_default(),
             id: instance.id.unwrap_or_default().value,
             name: instance.metadata.unwrap_or_default().name,
@@ -198,6 +208,9 @@ impl View {
         let written =
             |disk: &SystemDiskView| format!("{}  {}  {}", disk.serial, disk.model, disk_size(disk.size_bytes));
         let infiniband = |ports: &InfinibandView| {
+            if ports.down > 0 {
+                return format!("{} ports  {} down", ports.guids.len(), ports.down);
+            }
             format!(
                 "{} ports  {}",
                 ports.guids.len(),
@@ -206,7 +219,8 @@ impl View {
         };
         let quarantine = match self.quarantine_waits_for.as_str() {
             _ if !self.quarantined => String::new(),
-            "" => "all traffic of its host is blocked".to_owned(),
+            "" if self.quarantine_leaves_open.is_empty() => "all traffic of its host is blocked".to_owned(),
+            "" => format!("traffic of its host is blocked, except {}", self.quarantine_leaves_open),
             wait => format!("not in effect yet: it waits for {wait}"),
         };
         let head = fields(&[

@@ -156,6 +156,7 @@ async fn a_dpu_that_is_named_for_a_host_leads_to_its_host() {
         "host reset-counter DPU failures",
         "host waive-fault DPU fan --reason false",
         "host waive-test DPU pcie --reason riser",
+        "host accept-parts DPU",
         "host forget-disk DPU S6CK --reason shredded",
     ] {
         let ended = desk.run(&command.replace("DPU", "host-1-dpu1"));

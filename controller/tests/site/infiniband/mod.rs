@@ -1,8 +1,11 @@
 //! InfiniBand in the controller, with an agent that a test plays. The lab has the real one, and OpenSM.
 
 mod admission;
+mod cables;
+mod managers;
 mod partitions;
 mod ports;
+mod restores;
 
 use std::{collections::BTreeMap, ops::Deref, sync::Arc};
 
@@ -64,6 +67,12 @@ impl Fabric {
 
     /// With this site file, and the shipped rules as `edit` leaves each file.
     async fn with(database: &Database, file: &str, edit: fn(String) -> String) -> Self {
+        Self::reporting(database, file, edit, FabricStatus { is_read: true, is_complete: true, ..Default::default() })
+            .await
+    }
+
+    /// With this rest of each report, too.
+    async fn reporting(database: &Database, file: &str, edit: fn(String) -> String, status: FabricStatus) -> Self {
         let file = SiteFile::parse("site.yaml", file).unwrap();
         let switches = rules::Site {
             fabric_agent: true,
@@ -78,10 +87,7 @@ impl Fabric {
         let app = Site::resume(store, Some(site_network()), RuleSettings { switches, ..rule_settings() }, rules);
         let site = TestSite::of(&app);
         site.add(&new_hosts(3)).await;
-        let (vpc, status) = (
-            site.vpc("blue", &["192.0.2.0/24"]).await,
-            FabricStatus { is_read: true, is_complete: true, ..Default::default() },
-        );
+        let vpc = site.vpc("blue", &["192.0.2.0/24"]).await;
         let (operators, driver) = (SiteService::of(&app), Infiniband::of(&app).unwrap());
         let mut fabric = Self { site, app, operators, driver, vpc, odd: BTreeMap::new(), status };
         for n in 1..=3 {

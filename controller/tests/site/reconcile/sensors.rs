@@ -10,9 +10,9 @@ use app::{
 use controller::{Redfish, RedfishSettings};
 use fleet::{
     Config, FindingId,
-    hardware::{KnownDetectors, KnownFaults},
+    hardware::{KnownDetectors, KnownFaults, KnownParts},
 };
-use proto::site::WaiveFaultRequest;
+use proto::site::{AcceptPartsRequest, WaiveFaultRequest};
 use serde_json::json;
 use testbed::VendorBmc;
 
@@ -21,6 +21,7 @@ use crate::support::{
 };
 
 const DETECTORS: &str = "/redfish/v1/Chassis/Tray/ThermalSubsystem/LeakDetection/LeakDetectors";
+const THERMAL: &str = "/redfish/v1/Chassis/Tray/Thermal";
 const DETECTOR: &str = "leak_detector ColdPlate";
 
 struct Watched {
@@ -51,6 +52,8 @@ impl Watched {
         for host in &mut hosts {
             let bmc = VendorBmc::start("hpe").await.unwrap();
             bmc.describe_parts();
+            bmc.add("/redfish/v1/Chassis/Tray", &json!({ "Thermal": { "@odata.id": THERMAL } }));
+            bmc.add(THERMAL, &json!({ "Fans": fans(&[("Fan1", "Enabled"), ("Fan2", "Enabled"), ("Fan3", "Absent")]) }));
             (host.bmc, host.state, host.rack) = (vendor_at(bmc.url()), "Ready".into(), Some("r1".into()));
             bmcs.push(bmc);
         }
@@ -63,6 +66,7 @@ impl Watched {
         let mut watched = Self { watch: watch(&site), site };
         for n in 1..=3 {
             watched.until_host(n, |record| KnownDetectors::FINDING.of(record).is_some()).await;
+            watched.until_host(n, |record| KnownParts::FINDING.of(record).is_some()).await;
         }
         watched
     }
@@ -83,7 +87,7 @@ impl Watched {
 
     /// The alerts of hardware that each host has.
     async fn alerts(&self) -> Vec<String> {
-        let is_own = |probe: &&str| ["Leak", "Part", "Sensor"].iter().any(|word| probe.contains(word));
+        let is_own = |probe: &&str| ["Leak", "Part", "Sensor", "Ecc"].iter().any(|word| probe.contains(word));
         let hosts = self.site.list_hosts().await;
         hosts
             .iter()
@@ -110,6 +114,11 @@ impl Watched {
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
     }
+}
+
+/// Returns a list of fans, each given by its name and its state.
+fn fans(fans: &[(&str, &str)]) -> serde_json::Value {
+    fans.iter().map(|(name, state)| json!({ "Name": name, "Status": { "State": state } })).collect()
 }
 
 fn watch(site: &ManagedSite) -> SensorWatch {
@@ -222,4 +231,43 @@ async fn a_host_that_is_skipped_or_read_in_part_counts_as_unread() {
     watched.site.vendor_of(2).set_property("/redfish/v1/Chassis/Tray/Drives", "/Members", "no list");
     watched.until_host(1, |record| why_unread(record).contains("have been deleted")).await;
     watched.until_host(2, |record| why_unread(record).contains("/Tray/Drives")).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_gpu_without_ecc_withholds_its_host() {
+    const PROCESSORS: &str = "/redfish/v1/Systems/1/Processors";
+    const GPU: &str = "/redfish/v1/Systems/1/Processors/GPU0";
+    let mut watched = Watched::start().await;
+    let bmc = watched.site.vendor();
+    let ecc = |is_on: bool| json!({ "MemorySummary": { "ECCModeEnabled": is_on } });
+    bmc.add(GPU, &json!({ "ProcessorType": "GPU", "Status": { "Health": "OK", "State": "Enabled" } }));
+    bmc.add(GPU, &ecc(false));
+    bmc.add(PROCESSORS, &json!({ "Members": [{ "@odata.id": GPU }] }));
+    bmc.add("/redfish/v1/Systems/1", &json!({ "Processors": { "@odata.id": PROCESSORS } }));
+    watched.until(["GpuEccOff", "", ""]).await;
+    assert!(watched.site.list_hosts().await.remove(0).withheld.contains("GPU0"));
+    bmc.add(GPU, &ecc(true));
+    watched.until(["", "", ""]).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_lost_fan_is_critical_until_it_is_replaced_waived_or_accepted() {
+    let mut watched = Watched::start().await;
+    watched.site.vendor_of(1).set_property(THERMAL, "/Fans/0/Status/State", "Absent");
+    for n in [2, 3] {
+        watched.site.vendor_of(n).set_property(THERMAL, "/Fans", fans(&[("Fan2", "Enabled")]));
+    }
+    watched.until(["CriticalPart"; 3]).await;
+    for host in watched.site.list_hosts().await {
+        assert!(host.withheld.ends_with("critical: sensor Fan1 (it is missing)"), "{}", host.withheld);
+    }
+
+    watched.waive("sensor Fan1", "not needed", false).await.unwrap();
+    let request = AcceptPartsRequest { host: "host-2".into(), missing: true, ..Default::default() };
+    watched.site.app.operations().accept_parts(&Caller::new(Role::Operator, None), &request).await.unwrap();
+    watched.site.vendor_of(3).set_property(THERMAL, "/Fans", fans(&[("Left", "Enabled"), ("Right", "Enabled")]));
+    watched.passes(2, true).await;
+    for n in 1..=3 {
+        watched.until_host(n, |record| KnownFaults::of(record).all().is_empty()).await;
+    }
 }

@@ -25,6 +25,8 @@ area! {
             gpus: i64,
             /// Disks that the host had and no longer reports. Its next cleaning fails.
             missing_disks: i64,
+            /// GPUs, network adapters, processors, memory and cabled InfiniBand ports that an earlier inventory had.
+            missing_parts: Vec<String>,
             /// Disks that have appeared and have not been wiped since; `host.cleaning_due` is then true.
             new_disks: i64,
             /// The host is listed with a serial, and reports only others.
@@ -43,4 +45,11 @@ area! {
     }
     raw {}
     derived {}
+}
+
+impl Hardware {
+    /// Returns an alert's message with the parts in place of `{hardware.missing_parts}`.
+    pub(crate) fn named_in(&self, message: &str) -> String {
+        message.replace("{hardware.missing_parts}", &self.missing_parts.join(", "))
+    }
 }

@@ -13,14 +13,16 @@ area! {
             pending: Vec<String>,
             /// Ports that have a tenant's key which they should not have, or have not been read without it.
             surplus: Vec<String>,
-            /// Ports that have never been read.
+            /// Ports that have never been read, or that no longer answer on a host without an instance.
             unread: Vec<String>,
             /// Ports that should have a cable, and have no active link.
             down: Vec<String>,
             /// Ports on which the host sees a link, and that the fabric has never had.
             unseen: Vec<String>,
-            /// Ports whose GUID another host has.
+            /// Ports whose GUID another host has, that are on another host's cable, or whose cable has another GUID.
             conflicts: Vec<String>,
+            /// Ports on a new cable that no other host is known to have.
+            recabled: Vec<String>,
             /// Why the fabric does not keep tenants apart, unless the site waives that.
             openings: Vec<String>,
             /// Why the fabric cannot be read or changed; empty if it can.
@@ -40,6 +42,7 @@ impl Infiniband {
             ("{infiniband.down}", &self.down),
             ("{infiniband.unseen}", &self.unseen),
             ("{infiniband.conflicts}", &self.conflicts),
+            ("{infiniband.recabled}", &self.recabled),
             ("{infiniband.openings}", &self.openings),
         ];
         lists.into_iter().fold(message.to_owned(), |text, (name, list)| text.replace(name, &list.join(", ")))

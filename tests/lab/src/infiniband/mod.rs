@@ -1,9 +1,11 @@
 //! The InfiniBand lab: the real controller and `fabric-agent` on Debian's OpenSM, whose fabric `ibsim` simulates.
 
 mod bench;
+mod cables;
 mod play;
 mod site;
 mod subnet;
+mod takeover;
 mod ufm;
 
 use anyhow::Result;
@@ -22,6 +24,12 @@ pub(crate) struct Plan {
     /// Measures at 1,024 ports instead
     #[arg(long)]
     bench: bool,
+    /// Has a second OpenSM take over instead
+    #[arg(long)]
+    takeover: bool,
+    /// Moves cables and replaces adapters instead
+    #[arg(long)]
+    cables: bool,
 }
 
 impl Plan {
@@ -29,6 +37,12 @@ impl Plan {
         let mut arguments =
             vec!["inside-infiniband".into(), format!("--seed={}", self.seed), format!("--rounds={}", self.rounds)];
         arguments.extend(self.bench.then(|| "--bench".into()));
+        if self.cables {
+            arguments.push("--cables".into());
+        }
+        if self.takeover {
+            arguments.push("--takeover".into());
+        }
         Run { name: "infiniband", arguments, emulated: false, interactive: false }
     }
 
@@ -37,6 +51,12 @@ impl Plan {
         netns::run("ip link set lo up", "")?;
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
         runtime.block_on(async {
+            if self.cables {
+                return cables::play().await.map(|()| true);
+            }
+            if self.takeover {
+                return takeover::play().await.map(|()| true);
+            }
             if self.bench { bench::measure().await.map(|()| true) } else { play::play(self.seed, self.rounds).await }
         })
     }

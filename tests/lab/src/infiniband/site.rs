@@ -42,6 +42,11 @@ fn path_with_own_kill(directory: &Path) -> Result<String> {
 impl Site {
     /// `settings` are further lines for the agent.
     pub(super) async fn start(hosts: usize, settings: &str) -> Result<Self> {
+        Self::with_spares(hosts, settings, &[]).await
+    }
+
+    /// The fabric also has adapters with these GUIDs, which are in no host.
+    pub(super) async fn with_spares(hosts: usize, settings: &str, spares: &[u64]) -> Result<Self> {
         let dev = DevSite::start(&["--external-fabric", "--hosts", &hosts.to_string()]).await?;
         let (channel, mut guids) = (Channel::from_shared(dev.url())?.connect_lazy(), BTreeMap::new());
         for number in 1..=hosts {
@@ -58,7 +63,7 @@ impl Site {
                 ports().await?.into_iter().map(|port| u64::from_str_radix(port.guid.trim_start_matches("0x"), 16));
             guids.insert(request.host.clone(), own.collect::<Result<Vec<_>, _>>()?);
         }
-        let subnet = Subnet::start(&Vec::from_iter(guids.values().flatten().copied()))?;
+        let subnet = Subnet::start(&Vec::from_iter(guids.values().flatten().chain(spares).copied()))?;
         let (files, mut command) = (&subnet.files, Command::new(Binaries::ready(false)?.path("fabric-agent")));
         command.args(["--config", "agent.toml"]).current_dir(&files.0).env("PATH", path_with_own_kill(&files.0)?);
         let agent = Process::new("fabric-agent", command, files.0.join("agent.log"));

@@ -68,9 +68,10 @@ pub(super) struct Subnet {
     opensm: Process,
 }
 
-/// A core switch with the subnet manager and the leaves, and an adapter of one port for each GUID.
+/// A core switch with two subnet managers' servers and the leaves, and an adapter of one port for each GUID.
 fn topology(guids: &[u64]) -> Result<String> {
-    let mut text = String::from("Hca 1 \"sm\"\n[1] \"core\"[36]\n\nSwitch 36 \"core\"\n[36] \"sm\"[1]\n");
+    let mut text = String::from("Hca 1 \"sm\"\n[1] \"core\"[36]\n\nHca 1 \"standby\"\n[1] \"core\"[35]\n\n");
+    text += "Switch 36 \"core\"\n[36] \"sm\"[1]\n[35] \"standby\"[1]\n";
     for leaf in 0..guids.len().div_ceil(PER_LEAF) {
         writeln!(text, "[{}] \"leaf{leaf}\"[36]", leaf + 1)?;
     }
@@ -102,7 +103,10 @@ impl Subnet {
         let keys = String::from_iter(KEYS.map(|(name, key)| format!("{name} {key}\n")));
         fs::write(
             files.config(),
-            format!("{keys}m_key_protection_level 2\nforce_log_flush TRUE\ndump_files_dir {}\n", directory.display()),
+            format!(
+                "{keys}m_key_protection_level 2\nsm_priority 9\nforce_log_flush TRUE\ndump_files_dir {}\n",
+                directory.display()
+            ),
         )?;
         let switches = guids.len() / PER_LEAF + 4;
         let sizes = [("-N", guids.len() + switches + 1), ("-S", switches), ("-P", 2 * guids.len() + 40 * switches)];
@@ -141,20 +145,29 @@ impl Subnet {
         })
     }
 
-    pub(super) fn stop_manager(&mut self) -> Result<()> {
+    pub(super) fn kill_manager(&mut self) {
         self.opensm.kill();
+    }
+
+    pub(super) fn stop_manager(&mut self) -> Result<()> {
+        self.kill_manager();
         // `ibsim` notices the end only when a request is lost, which would otherwise be one for the next OpenSM.
         anyhow::ensure!(!self.ask("sm", &["sminfo", "-t", "50"])?.status.success(), "a killed OpenSM answers");
         Ok(())
     }
 
     pub(super) fn set_link(&mut self, guid: u64, is_up: bool) -> Result<()> {
+        self.change_links(&format!("{} \"h{guid:x}\"[1]", if is_up { "ReLink" } else { "Unlink" }))
+    }
+
+    /// Types commands at the console of `ibsim`, and waits for the sweep that they cause.
+    pub(super) fn change_links(&mut self, commands: &str) -> Result<()> {
         let console = self.ibsim.stdin.as_mut().context("ibsim has no console")?;
-        self.files.swept(|| Ok(writeln!(console, "{} \"h{guid:x}\"[1]", if is_up { "ReLink" } else { "Unlink" })?))
+        self.files.swept(|| Ok(writeln!(console, "{commands}")?))
     }
 
     /// Runs a program of infiniband-diags on a node of the fabric.
-    fn ask(&self, node: &str, words: &[&str]) -> Result<Output> {
+    pub(super) fn ask(&self, node: &str, words: &[&str]) -> Result<Output> {
         let mut query = Command::new("env");
         query.args(&self.prefix[1..]).arg(format!("SIM_HOST={node}")).current_dir(&self.files.0);
         Ok(query.args(words).output()?)

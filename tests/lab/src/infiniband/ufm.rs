@@ -26,7 +26,12 @@ pub(super) struct Fabric {
     files: Files,
     /// Whether each port is active.
     pub(super) ports: BTreeMap<u64, bool>,
+    /// These ports name the switch port that faces them. The guide has the field `peer`, and names ports as `GUID_NUMBER`.
+    /// That `peer` is such a name is a guess, which other clients of UFM make too.
+    pub(super) peers: BTreeMap<u64, String>,
     pub(super) partitions: BTreeMap<String, BTreeSet<String>>,
+    /// A partition without an entry has UFM's defaults.
+    pub(super) limits: BTreeMap<String, Value>,
     /// What it answers to everything instead.
     pub(super) outage: Option<(StatusCode, &'static str)>,
 }
@@ -38,7 +43,14 @@ impl Ufm {
     /// Serves on a thread of its own, with no partitions. Returns its URL and its certificate, too.
     pub(super) fn start(files: Files, guids: &[u64]) -> Result<(Self, String, String)> {
         let ports = guids.iter().map(|guid| (*guid, true)).collect();
-        let ufm = Self(Arc::new(Mutex::new(Fabric { files, ports, partitions: BTreeMap::new(), outage: None })));
+        let ufm = Self(Arc::new(Mutex::new(Fabric {
+            files,
+            ports,
+            peers: BTreeMap::new(),
+            partitions: BTreeMap::new(),
+            limits: BTreeMap::new(),
+            outage: None,
+        })));
         ufm.lock().program()?;
         let (router, (sender, started)) =
             (Router::new().fallback(answer).with_state(ufm.clone()), std::sync::mpsc::channel());
@@ -82,7 +94,7 @@ async fn answer(
 
 impl Fabric {
     fn serve(&mut self, method: &Method, path: &str, body: &str) -> Result<Value> {
-        let port = |(lid, (guid, is_active)): (usize, (&u64, &bool))| json!({ "guid": format!("{guid:016x}"), "lid": lid + 2, "logical_state": if *is_active { "Active" } else { "Down" } });
+        let port = |(lid, (guid, is_active)): (usize, (&u64, &bool))| json!({ "guid": format!("{guid:016x}"), "lid": lid + 2, "peer": self.peers.get(guid), "logical_state": if *is_active { "Active" } else { "Down" } });
         let listed = |guids: &BTreeSet<String>| {
             Vec::from_iter(guids.iter().map(|guid| json!({ "guid": guid, "index0": true, "membership": "full" })))
         };
@@ -97,6 +109,19 @@ impl Fabric {
                 .iter()
                 .map(|(key, guids)| (key.clone(), json!({ "ip_over_ib": true, "guids": listed(guids) })))
                 .collect(),
+            // The clients.
+            ("GET", "/resources/pkeys?qos_conf=true") => {
+                self.partitions.keys().map(|key| (key.clone(), json!({ "qos_conf": self.limits_of(key) }))).collect()
+            }
+            // The guide: the first creates an empty partition, and the second changes one.
+            ("POST", "/resources/pkeys/add") | ("PUT", "/resources/pkeys/qos_conf") => {
+                let request: Value = serde_json::from_str(body)?;
+                let key = request["pkey"].as_str().context("no pkey")?;
+                let limits = json!({ "mtu_limit": request["mtu_limit"], "rate_limit": request["rate_limit"], "service_level": 0 });
+                self.partitions.entry(key.to_owned()).or_default();
+                self.limits.insert(key.to_owned(), limits);
+                json!({})
+            }
             // The clients: a key that UFM does not list gives 200 and `{}`.
             ("GET", "/resources/pkeys/0x7fff?guids_data=true&qos_conf=true") => json!({}),
             // The guide: it adds members and creates the partition, or removes them; the last takes the partition along.
@@ -115,10 +140,25 @@ impl Fabric {
                     members.extend(guids);
                 }
                 self.partitions.retain(|_, members| !members.is_empty());
+                self.limits.retain(|key, _| self.partitions.contains_key(key));
                 self.program().map(|()| json!({}))?
             }
             _ => anyhow::bail!("no source says what {method} {path} answers"),
         })
+    }
+
+    /// The defaults are those of the guide.
+    fn limits_of(&self, key: &str) -> Value {
+        self.limits
+            .get(key)
+            .cloned()
+            .unwrap_or_else(|| json!({ "mtu_limit": 2, "rate_limit": 2.5, "service_level": 0 }))
+    }
+
+    /// Whether each partition has the limits that the agent gives by default.
+    pub(super) fn has_agents_limits(&self) -> bool {
+        let wanted = json!({ "mtu_limit": 4, "rate_limit": 200.0, "service_level": 0 });
+        self.partitions.keys().all(|key| self.limits_of(key) == wanted)
     }
 
     pub(super) fn program(&self) -> Result<()> {

@@ -8,7 +8,10 @@ use proto::{MachineId, MachineKind, hardware::Disk, machine_discovery::Discovery
 use store::Tx;
 use types::Timestamp;
 
-use super::hardware_report::{MAX_COMPONENTS, parse_inventory, parse_system};
+use super::{
+    hardware_report::{MAX_COMPONENTS, parse_inventory, parse_system},
+    parts::note_missing,
+};
 use crate::{
     facts, findings,
     ops::{
@@ -54,6 +57,9 @@ impl Operations {
             hardware.disks.accept_new();
         } else if has_appeared {
             tx.put_finding(id, &Finding::new(rules::Host::cleaning_due, true, now)).await?;
+        }
+        if let Some(last) = &hardware.inventory {
+            note_missing(&mut tx, &record, last, &inventory).await?;
         }
         // The former inventory may match a SKU that was defined after it was reported.
         hardware.matched_sku = self.matched_sku(&record, &hardware);

@@ -8,6 +8,7 @@ mod hardware_report;
 pub(super) mod image_order;
 pub(super) mod image_status;
 mod measured_boot;
+mod parts;
 pub(super) mod results;
 mod sensors;
 mod supernics;

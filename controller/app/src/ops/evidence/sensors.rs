@@ -6,7 +6,7 @@ use fleet::hardware::{KnownDetectors, KnownFault, KnownFaults};
 use proto::site;
 use types::Timestamp;
 
-use super::wipes::signature;
+use super::{parts::forget_parts_of_bmc, wipes::signature};
 use crate::ops::{
     caller::{Caller, Permission},
     context::Operations,
@@ -15,7 +15,7 @@ use crate::ops::{
 };
 
 impl Operations {
-    /// Hides the present faults of one part from the rules until they end, or shows them again. A leak detector that has
+    /// Hides the present faults of one part from the rules until they end, or shows them again. A part that has
     /// vanished is no longer expected.
     pub async fn waive_fault(&self, caller: &Caller, request: &site::WaiveFaultRequest) -> Result<(), OpError> {
         caller.require(Permission::Operate)?;
@@ -43,6 +43,8 @@ impl Operations {
             } else if named.is_empty() {
                 return Err(no_such_fault(&host.name, &faults));
             }
+            let labels = Vec::from_iter(named.iter().map(|known| known.fault.part.clone()));
+            forget_parts_of_bmc(&mut tx, &record, &labels).await?;
             faults.set_waiver(part, Some(&signature(caller)));
             tx.describe(format!("waived the fault of {part}"));
         }
@@ -56,8 +58,9 @@ impl Operations {
 /// Returns the faults of the one part that has this label or path.
 fn faults_of(faults: &KnownFaults, part: &str) -> Result<Vec<KnownFault>, OpError> {
     let mut named = faults.all().to_vec();
-    named.retain(|known| known.fault.part == part || known.fault.path == part);
-    let paths: BTreeSet<&str> = named.iter().map(|known| known.fault.path.as_str()).collect();
+    named.retain(|known| known.fault.part == part || (known.fault.path == part && !part.is_empty()));
+    let paths: BTreeSet<&str> =
+        named.iter().map(|known| known.fault.path.as_str()).filter(|path| !path.is_empty()).collect();
     if paths.len() > 1 {
         let paths = Vec::from_iter(paths).join(", ");
         return Err(OpError::InvalidArgument(format!("several parts have that name: give one of {paths}")));

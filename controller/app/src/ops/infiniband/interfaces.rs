@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use fleet::{
     HostRecord, IbPartitionId, Instance,
-    infiniband::{Link, Port, Standing},
+    infiniband::{HostPorts, Port, Standing},
 };
 use proto::{
     common,
@@ -21,6 +21,7 @@ use crate::ops::{
 
 const FIELD: &str = "config.infiniband.ib_interfaces";
 const ALL_PORTS: &str = "config.infiniband.all_ports_partition_id";
+const CONTESTED: &str = "the partition's key may be in use outside it: use a new partition, or ask the operators";
 /// The LID of a port that is not active.
 const NO_LID: u16 = 0xffff;
 
@@ -75,6 +76,9 @@ impl Operations {
                 return Err(invalid_field(&at("device_instance"), "names the port of another interface"));
             }
             if standing.asked.get(&port.guid) != Some(&partition) {
+                if tx.partition(partition).await?.is_some_and(|joined| self.fabric.is_contested(joined.pkey)) {
+                    return refuse(&at("ib_partition_id"), CONTESTED.to_owned());
+                }
                 unusable = unusable.or_else(|| obstacle(&standing, port).map(|why| (format!("{FIELD}[{index}]"), why)));
             }
         }
@@ -85,7 +89,7 @@ impl Operations {
 /// Why a port cannot join a partition now.
 fn obstacle(standing: &Standing<'_>, port: &Port) -> Option<String> {
     let open = standing.openings().next().map(|opening| format!("the fabric is open: {}", opening.describe()));
-    let is_active = matches!(port.link, Link::Active(_)) && port.taken_by.is_none();
+    let is_active = port.usable_lid().is_some() && port.taken_by.is_none();
     open.or_else(|| (!is_active).then(|| format!("the port {} is not active", port.name())))
 }
 
@@ -158,7 +162,7 @@ pub(in crate::ops) fn interface_status(
     let is_synced = standing.missing == 0 && !standing.stored.ports.iter().any(is_unsynced);
     let status = |interface: &InstanceIbInterfaceConfig| {
         let port = standing.stored.named_by(interface);
-        let lid = if let Some(Link::Active(lid)) = port.map(|port| port.link) { lid } else { NO_LID };
+        let lid = port.and_then(Port::usable_lid).unwrap_or(NO_LID);
         let guid = port.map(|port| port.guid.digits());
         forge::InstanceIbInterfaceStatus { pf_guid: guid.clone(), guid, lid: lid.into() }
     };
@@ -167,4 +171,19 @@ pub(in crate::ops) fn interface_status(
     let configs_synced = if is_synced { SyncState::Synced } else { SyncState::Pending }.into();
     (!ib_interfaces.is_empty() || !is_synced)
         .then_some(forge::InstanceInfinibandStatus { ib_interfaces, configs_synced })
+}
+
+/// Tells a tenant which of its instance's ports are down, or that the site cannot know.
+pub(in crate::ops) fn link_trouble(status: &forge::InstanceInfinibandStatus, record: &HostRecord) -> Option<String> {
+    let ports = &status.ib_interfaces;
+    let down = Vec::from_iter(
+        ports.iter().filter(|port| port.lid == u32::from(NO_LID)).map(|port| port.guid.as_deref().unwrap_or("missing")),
+    );
+    if !down.is_empty() {
+        return Some(format!("InfiniBand is down on {} of {} ports: {}", down.len(), ports.len(), down.join(", ")));
+    }
+    if !ports.is_empty() && !HostPorts::of(record).fabric.fault.is_empty() {
+        return Some("the state of its InfiniBand ports is not known".to_owned());
+    }
+    None
 }

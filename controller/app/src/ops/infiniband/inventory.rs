@@ -4,7 +4,7 @@ use fleet::{
     HostRecord,
     infiniband::{HostPorts, Port},
 };
-use proto::machine_discovery::InfinibandInterface;
+use proto::{MachineId, machine_discovery::InfinibandInterface};
 use store::Tx;
 use types::Timestamp;
 
@@ -55,6 +55,16 @@ pub(in crate::ops) async fn store_ports(
     }
     let mut after = before.clone();
     after.take_inventory(reported);
+    replace_ports(tx, id, &before, &after).await
+}
+
+/// Stores a host's ports if they have changed, and releases the GUIDs of those that are no longer listed.
+pub(super) async fn replace_ports(
+    tx: &mut Tx,
+    id: &MachineId,
+    before: &HostPorts,
+    after: &HostPorts,
+) -> Result<(), OpError> {
     for gone in before.ports.iter().filter(|port| after.ports.iter().all(|kept| kept.guid != port.guid)) {
         tx.release_guid(id, gone.guid).await?;
     }

@@ -5,6 +5,8 @@ mod interfaces;
 mod inventory;
 mod partitions;
 mod reach;
+mod repair;
 
-pub(super) use interfaces::{has_ports_for, interface_status};
+pub(super) use interfaces::{has_ports_for, interface_status, link_trouble};
 pub(super) use inventory::{parse_ports, store_ports};
+pub(super) use repair::{Moved, accept_ports};

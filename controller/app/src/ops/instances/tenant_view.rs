@@ -10,7 +10,10 @@ use store::InstanceChange;
 use types::Timestamp;
 
 use super::{install_view::installation_details, interface_view::interface_statuses};
-use crate::{ops::infiniband::interface_status, rule_packs::RuleQueries};
+use crate::{
+    ops::infiniband::{interface_status, link_trouble},
+    rule_packs::RuleQueries,
+};
 
 /// An instance as tenants see it. Only what the DPUs have confirmed counts as applied, and nothing while it
 /// `is_due` for a new version.
@@ -31,7 +34,12 @@ pub(super) fn tenant_view(
         pending.or_else(|| is_unconfirmed.then(|| "InfiniBand has not confirmed the configuration yet".to_owned()));
     let ib_config_version = infiniband.as_ref().map(|_| instance.config_version.to_string()).unwrap_or_default();
     let (interfaces, other_interfaces) = interface_statuses(&instance, record, vpcs, is_due);
-    let (state, details) = tenant_state(record, queries, pending.as_deref());
+    let (state, mut details) = tenant_state(record, queries, pending.as_deref());
+    let is_in_use =
+        matches!(state, forge::TenantState::Ready | forge::TenantState::Configuring | forge::TenantState::Repairing);
+    if is_in_use && let Some(trouble) = infiniband.as_ref().and_then(|status| link_trouble(status, record)) {
+        details = if details.is_empty() { trouble } else { format!("{details}; {trouble}") };
+    }
     forge::Instance {
         id: Some(instance.id.into()),
         machine_id: Some((&instance.host).into()),

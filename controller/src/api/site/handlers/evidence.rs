@@ -51,6 +51,14 @@ pub(super) async fn waive_test(service: &SiteService, request: Request<site::Wai
     respond(service.ops.waive_test(&caller, &request).await)
 }
 
+pub(super) async fn accept_parts(
+    service: &SiteService,
+    request: Request<site::AcceptPartsRequest>,
+) -> SiteResult<site::AcceptedParts> {
+    let (caller, request) = service.split(request);
+    respond(service.ops.accept_parts(&caller, &request).await)
+}
+
 pub(super) async fn forget_disk(service: &SiteService, request: Request<site::ForgetDiskRequest>) -> SiteResult<()> {
     let (caller, request) = service.split(request);
     respond(service.ops.forget_disk(&caller, &request).await)

@@ -33,7 +33,7 @@ pub(crate) struct Port {
     pub(crate) at: usize,
     /// Slots are counted from 1.
     pub(crate) slot: usize,
-    pub(super) guid: u64,
+    pub(crate) guid: u64,
     pub(crate) condition: Condition,
     pub(crate) is_cable_loose: bool,
     pub(crate) has_power: bool,
@@ -184,6 +184,17 @@ impl Subnet {
         port.was_swapped = false;
         port.condition = Condition::Works;
         port.table = None;
+    }
+
+    /// Notes that the site knows in which host this adapter is, as if an inventory had told it.
+    pub(crate) fn note_accepted(&mut self, guid: u64) {
+        for port in &mut self.ports {
+            if port.guid == guid {
+                port.discovered = Some(guid);
+            } else if port.discovered == Some(guid) {
+                port.discovered = None;
+            }
+        }
     }
 
     pub(crate) fn swap_adapters(&mut self, indices: [usize; 2]) -> Result<()> {

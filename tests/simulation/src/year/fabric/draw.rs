@@ -128,8 +128,6 @@ impl Draft<'_> {
         if self.site.chance(50) {
             self.add(FabricEvent::RestartHost { host });
         }
-        // The site takes an inventory only of a host without a tenant.
-        self.ending.push(Event::Tenants(TenantEvent::Vacate { host }));
     }
 
     fn trouble_with_managers(&mut self) {

@@ -18,11 +18,13 @@ use crate::{
     year::topic::Defect,
 };
 
-/// The agent reads all ports of this site every 15 s (docs/infiniband.md), and counts as silent after 90 s. The manual
-/// does not state the latter. The rest is one round of the judge.
+/// The agent reads all ports of this site every 15 s, and counts as silent after 90 s (docs/infiniband.md).
+/// The rest is one round of the judge.
 const GRACE: Duration = Duration::from_secs(120);
 /// The alert `InfinibandFault` waits this long, too. A restart of the controller begins the 90 s anew.
 const STATUS_GRACE: Duration = Duration::from_secs(5 * 60);
+/// A subnet manager gives keys by GUID, so an adapter takes its key along until an agent's next survey has found it.
+const MOVED_KEY_GRACE: Duration = Duration::from_secs(30);
 
 /// Returns every pair of indices below `count` once.
 fn pairs(count: usize) -> impl Iterator<Item = (usize, usize)> {
@@ -59,7 +61,14 @@ pub(super) fn isolation(site: &Site) {
             let path = describe_path(site, ends);
             let text =
                 format!("{tenant}'s {} and {stranger}'s {} have {path}", site.hosts[one].name, site.hosts[other].name);
-            site.violation(Check::Isolation, &path, text);
+            let fabric = &site.world.fabric;
+            let has_moved_key =
+                ends.iter().any(|port| fabric.subnet.is_mixed_up(port)) && !ends.iter().any(|port| port.is_open());
+            if !has_moved_key {
+                site.violation(Check::Isolation, &path, text);
+            } else if fabric.is_attended() {
+                site.suspect(Check::Isolation, &path, MOVED_KEY_GRACE, text);
+            }
         }
     }
 }
@@ -149,11 +158,10 @@ fn compare_reach(site: &Site, [from, to]: [usize; 2], is_permitted: bool) {
     site.suspect(Check::Reach, &subject, GRACE, format!("{subject} says {contradiction}"));
 }
 
-/// `ib status` says so if no change can reach the fabric.
+/// `ib status` says so if no change can reach the fabric, or a takeover would open it.
 pub(super) async fn status(site: &Site) -> Result<()> {
     let fabric = &site.world.fabric;
-    let is_stuck = fabric.is_master_unattended() || fabric.subnet.in_charge().is_none();
-    if is_stuck && is_clean(site).await? {
+    if !fabric.is_attended() && is_clean(site).await? {
         let witness = if fabric.agents.contains_key(&Role::Standby) { ", and the standby's agent reports" } else { "" };
         let text = format!("`ib status` shows nothing wrong{}{witness}", fabric.circumstances());
         site.suspect(Check::Watched, "the InfiniBand fabric", STATUS_GRACE, text);
@@ -165,6 +173,10 @@ pub(super) async fn status(site: &Site) -> Result<()> {
 pub(super) fn defects(site: &Site, at: usize) -> Vec<Defect> {
     let fabric = &site.world.fabric;
     let mut defects = Vec::new();
+    if !fabric.is_attended() {
+        let text = format!("a subnet manager or its agent does not run{}", fabric.circumstances());
+        defects.push(Defect { kind: "unattended fabric", text, grace: STATUS_GRACE, needs_repair: true });
+    }
     for port in fabric.subnet.ports_of(at) {
         if let Some(damage) = port.damage() {
             let text = format!("it lacks a cabled InfiniBand port, as {damage}{}", fabric.circumstances());

@@ -3,12 +3,14 @@
 use std::time::Duration;
 
 use anyhow::Result;
+use proto::site::{AcceptPartsRequest, SubnetManagerRef, site_server::Site as _};
+use tonic::Request;
 
 use super::{
     effects::{happen, start_agent},
     status::{is_clean, status},
 };
-use crate::{machines::System, site::Site, world::fabric::SLOTS, year::events::fabric::FabricEvent};
+use crate::{site::Site, world::fabric::SLOTS, year::events::fabric::FabricEvent};
 
 /// The operator acts on an alert of the whole fabric that has lasted for this long.
 const DELAY: Duration = Duration::from_secs(10 * 60);
@@ -16,9 +18,13 @@ const DELAY: Duration = Duration::from_secs(10 * 60);
 /// Follows the runbook of a host's alert. Returns false if the alert is not the fabric's.
 pub(super) async fn follow(site: &mut Site, at: usize, alert: &str) -> Result<bool> {
     match alert {
-        "IbPortDown" | "IbPortUnseen" | "IbCleanupPending" => check_cables(site, at).await?,
-        "IbPortConflict" => report_hardware_again(site, at).await?,
-        "IbFabricOpen" | "IbPortUnread" => start_services(site).await?,
+        "IbPortDown" | "IbPortUnseen" => check_cables(site, at).await?,
+        "IbPortConflict" | "IbCableChanged" => accept_parts(site, at).await?,
+        "IbCleanupPending" => {
+            check_cables(site, at).await?;
+            settle_absent_managers(site).await?;
+        }
+        "IbFabricOpen" | "IbFabricUnread" | "IbPortUnread" => start_services(site).await?,
         _ => return Ok(false),
     }
     Ok(true)
@@ -47,6 +53,20 @@ async fn start_services(site: &mut Site) -> Result<()> {
     happen(site, &FabricEvent::StartMaster).await
 }
 
+/// Brings the absent subnet managers back with their agents, and deletes those whose servers are gone.
+async fn settle_absent_managers(site: &mut Site) -> Result<()> {
+    for manager in status(site, "").await?.managers.into_iter().filter(|manager| manager.state == "absent") {
+        if site.world.fabric.subnet.managers.keys().any(|role| role.guid() == manager.guid) {
+            start_services(site).await?;
+            continue;
+        }
+        let operators = site.controller.operators.clone();
+        let deletion = operators.delete_subnet_manager(Request::new(SubnetManagerRef { guid: manager.guid }));
+        site.request("an operator deletes a subnet manager that is gone", deletion).await?;
+    }
+    Ok(())
+}
+
 async fn check_cables(site: &mut Site, at: usize) -> Result<()> {
     site.say(&format!("an operator checks the InfiniBand cables of {}", site.hosts[at].name), "");
     for slot in 1..=SLOTS {
@@ -55,17 +75,25 @@ async fn check_cables(site: &mut Site, at: usize) -> Result<()> {
     Ok(())
 }
 
-/// "Have that host report its hardware, then this one." A host reports when it boots the discovery image. Both are
-/// restarted at once: if they report in the wrong order, the next attempt succeeds.
-async fn report_hardware_again(site: &mut Site, at: usize) -> Result<()> {
-    let ports = status(site, &site.hosts[at].name).await?.ports;
-    for other in 0..site.hosts.len() {
-        let host = &site.hosts[other];
-        let is_named = ports.iter().any(|port| port.detail.contains(&format!("{} has this GUID", host.name)));
-        if (is_named || other == at) && host.system == System::Discovery {
-            site.say(&format!("an operator restarts {} for a new inventory", host.name), "");
-            happen(site, &FabricEvent::RestartHost { host: other + 1 }).await?;
-        }
+/// The operator looks which adapters are in the host, and tells the site whether those or the cables have moved.
+async fn accept_parts(site: &mut Site, at: usize) -> Result<()> {
+    let host = site.hosts[at].name.clone();
+    let has_same_adapters = known_adapters(site, at).await?.len() == SLOTS;
+    let moved = if has_same_adapters { "cables" } else { "adapters" };
+    let what = format!("an operator accepts the {moved} of {host}");
+    let request = AcceptPartsRequest { host, moved: moved.to_owned(), missing: false };
+    let operators = site.controller.operators.clone();
+    site.request(&what, operators.accept_parts(Request::new(request))).await?;
+    for guid in known_adapters(site, at).await? {
+        site.world.fabric.subnet.note_accepted(guid);
     }
     Ok(())
+}
+
+/// Returns the GUIDs of the adapters in a host that the site counts as that host's.
+async fn known_adapters(site: &Site, at: usize) -> Result<Vec<u64>> {
+    let mut listed = status(site, &site.hosts[at].name).await?.ports;
+    listed.retain(|port| port.state != "conflict");
+    let guids = site.world.fabric.subnet.ports_of(at).iter().map(|port| port.guid);
+    Ok(guids.filter(|guid| listed.iter().any(|port| port.guid == format!("{guid:#018x}"))).collect())
 }

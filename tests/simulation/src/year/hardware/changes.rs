@@ -7,6 +7,7 @@ use types::steady_now;
 
 use crate::{
     bmc::{Machine, Mood},
+    machines::System,
     site::Site,
     world::hardware::{AlertHistory, Failure, Leak, Part, PartFault},
     year::events::hardware::HardwareEvent,
@@ -104,6 +105,14 @@ pub(super) async fn repair_host(site: &mut Site, at: usize) -> Result<()> {
     repair_bmc(site, at).await
 }
 
+/// A technician restarts a host that runs the discovery image, which then takes a new inventory.
+pub(super) fn restart_for_inventory(site: &Site, at: usize) {
+    let host = &site.hosts[at];
+    if host.system == System::Discovery {
+        site.machines.with(&host.bmc, |machine| machine.restart_itself());
+    }
+}
+
 /// A technician makes a BMC answer. If it is not read at a new address, it gets back the one at which it was last asked.
 pub(super) async fn repair_bmc(site: &mut Site, at: usize) -> Result<()> {
     set_mood(site, at, Mood::Fine, Duration::ZERO);
@@ -134,7 +143,7 @@ pub(super) fn follow_bmc(site: &Site, at: usize) {
         let restarts = site.machines.with(&site.hosts[at].bmc, |machine| machine.bmc_restarts);
         site.world.hardware.with(at, |hardware| hardware.service.follow_restarts(restarts));
     }
-    // A paused site says so, and gives no host to a tenant (docs/backup.md).
+    // A paused site says so, and gives no host to a tenant (docs/recovery.md).
     let is_paused = site.controller.store.paused_since().is_some();
     if is_paused || is_obstructed(site, at) {
         site.world.hardware.with(at, |hardware| hardware.service.obstructed_at = steady_now());

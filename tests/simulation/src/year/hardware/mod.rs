@@ -69,6 +69,10 @@ impl Topic for Hardware {
     async fn follow_runbook(&self, site: &mut Site, _shown: &Shown, at: usize, alert: &str) -> Result<bool> {
         match alert {
             "Leak" | "CriticalPart" | "PartWarning" | "BrokenSensor" => changes::repair_host(site, at).await?,
+            "PartMissing" => {
+                changes::repair_host(site, at).await?;
+                changes::restart_for_inventory(site, at);
+            }
             "SensorsUnread" if changes::lacks_detector(site, at) => changes::repair_host(site, at).await?,
             "SensorsUnread" | "BmcUnverified" => changes::repair_bmc(site, at).await?,
             _ => return Ok(false),

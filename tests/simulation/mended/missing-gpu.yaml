@@ -1,7 +1,4 @@
 title: Without a SKU, a host whose inventory has lost a GPU is offered again
-shows:
-  - check: offer
-    says: ["the site's image has found one GPU fewer than before"]
 events:
   - tenants: {do: create_server, tenant: amber, name: web}
   - rest

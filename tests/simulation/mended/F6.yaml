@@ -1,13 +1,4 @@
 title: A server stays ready with a dead InfiniBand port, and the adapter that replaces it gets no key
-shows:
-  - check: ready
-    says: ["has no link, as its cable is loose"]
-  - check: ready
-    says: ["has no link, as its adapter is dead"]
-  - check: ready
-    says: ["has no link, as its adapter has fallen off the bus"]
-  - check: ready
-    says: [is outside its partition, after an adapter was replaced without a new inventory]
 events:
   - tenants: {do: create_server, tenant: amber, name: a, partition: train, host: 1}
   - tenants: {do: create_server, tenant: blue, name: b, partition: train, host: 2}

@@ -1,7 +1,4 @@
 title: A host stays on offer when its BMC shows that a fan, a power supply or a GPU is gone
-shows:
-  - check: offer
-    says: ["is missing, as its BMC shows"]
 events:
   - hardware: {do: fail, host: 1, part: fan, how: absent}
   - jump: 3600

@@ -1,0 +1,106 @@
+//! Notes the parts that a host has lost, and lets an operator accept a loss or a replacement.
+
+use fleet::{
+    HostRecord,
+    hardware::{KnownFaults, KnownParts, MissingParts},
+    infiniband::HostPorts,
+};
+use proto::{hardware::Inventory, site};
+use store::Tx;
+use types::Timestamp;
+
+use crate::{
+    facts,
+    ops::{
+        caller::{Caller, Permission},
+        context::Operations,
+        error::OpError,
+        infiniband::{Moved, accept_ports},
+        names::stored_host,
+    },
+};
+
+impl Operations {
+    /// Takes in a host's replaced InfiniBand adapters and new cables. Lost parts are accepted only on request, so that
+    /// the end of one repair does not hide another fault.
+    pub async fn accept_parts(
+        &self,
+        caller: &Caller,
+        request: &site::AcceptPartsRequest,
+    ) -> Result<site::AcceptedParts, OpError> {
+        caller.require(Permission::Operate)?;
+        let moved = Moved::parse(&request.moved)?;
+        let mut tx = self.begin(caller).await?;
+        let host = stored_host(&mut tx, &request.host).await?;
+        let record = tx.host_record(&host.id).await?;
+        let mut accepted = accept_ports(&mut tx, &record, moved).await?;
+
+        let record = tx.host_record(&host.id).await?;
+        let mut missing = facts::missing_parts(&record);
+        missing.extend(KnownFaults::of(&record).take_missing());
+        if request.missing && !missing.is_empty() {
+            forget_missing(&mut tx, &record).await?;
+            accepted.extend(missing.drain(..).map(|part| format!("{part} is no longer expected")));
+        }
+        if accepted.is_empty() {
+            tx.confirm().await?;
+        } else {
+            tx.describe(format!("accepted the parts of {}: {}", host.name, accepted.join("; ")));
+            tx.commit().await?;
+        }
+        Ok(site::AcceptedParts { accepted, missing })
+    }
+}
+
+/// Stores what a host lacks once the inventory `next` has replaced `last`.
+pub(super) async fn note_missing(
+    tx: &mut Tx,
+    record: &HostRecord,
+    last: &Inventory,
+    next: &Inventory,
+) -> Result<(), OpError> {
+    let before = MissingParts::FINDING.read_or_default(record)?;
+    let after = before.after(last, next);
+    if after == before {
+        return Ok(());
+    }
+    if after == MissingParts::default() {
+        tx.remove_finding(&record.host.id, MissingParts::FINDING.id()).await?;
+    } else {
+        tx.put_finding(&record.host.id, &MissingParts::FINDING.finding(&after, Timestamp::now())).await?;
+    }
+    Ok(())
+}
+
+/// No longer expects what the host's inventory or its BMC lacks.
+async fn forget_missing(tx: &mut Tx, record: &HostRecord) -> Result<(), OpError> {
+    let id = &record.host.id;
+    let now = Timestamp::now();
+    if MissingParts::FINDING.read(record)?.is_some() {
+        tx.remove_finding(id, MissingParts::FINDING.id()).await?;
+    }
+    let mut ports = HostPorts::FINDING.read_or_default(record)?;
+    if !ports.missing.is_empty() {
+        ports.missing.clear();
+        tx.put_finding(id, &ports.finding(now)).await?;
+    }
+    let mut faults = KnownFaults::FINDING.read_or_default(record)?;
+    let labels = faults.take_missing();
+    if !labels.is_empty() {
+        tx.put_finding(id, &KnownFaults::FINDING.finding(&faults, now)).await?;
+    }
+    forget_parts_of_bmc(tx, record, &labels).await
+}
+
+/// No longer expects the host's BMC to show the parts with these labels.
+pub(super) async fn forget_parts_of_bmc(tx: &mut Tx, record: &HostRecord, labels: &[String]) -> Result<(), OpError> {
+    let before = KnownParts::FINDING.read_or_default(record)?;
+    let mut after = before.clone();
+    for label in labels {
+        after.forget(label);
+    }
+    if after != before {
+        tx.put_finding(&record.host.id, &KnownParts::FINDING.finding(&after, Timestamp::now())).await?;
+    }
+    Ok(())
+}

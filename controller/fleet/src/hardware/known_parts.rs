@@ -1,0 +1,66 @@
+//! The fans, power supplies, processors and network adapters that a host's BMC has shown. Without this list, the place
+//! of a lost part would look like one that has always been empty. Pure.
+
+use bmc::sensors::{Part, PartKind, Reading};
+use serde::{Deserialize, Serialize};
+
+use super::pairing::{Likeness, unpaired};
+use crate::records::TypedFinding;
+
+/// No more parts of one host are remembered.
+const MAX_PARTS: usize = 128;
+/// New firmware can rename parts, so any other part of its kind can stand for one. A label begins with the kind.
+const LIKENESSES: &[Likeness<String>] =
+    &[|one, other| one == other, |one, other| one.split(' ').next() == other.split(' ').next()];
+
+/// The labels of the parts that a host is expected to have, in order. Two parts can have the same label.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct KnownParts(Vec<String>);
+
+impl KnownParts {
+    /// The finding that stores them.
+    pub const FINDING: TypedFinding<Self> = TypedFinding::named("hardware_health.parts");
+
+    /// Returns those that a full pass shows to be gone. An incomplete pass shows that only by calling a part absent.
+    #[must_use]
+    pub fn missing_from(&self, reading: &Reading) -> Vec<String> {
+        if reading.is_off {
+            return Vec::new();
+        }
+        let mut missing = unpaired(self.0.clone(), present_in(reading), LIKENESSES);
+        if !reading.is_complete() {
+            missing.retain(|label| reading.parts.iter().any(|part| part.is_absent() && part.label() == *label));
+        }
+        missing
+    }
+
+    /// Returns those that are expected after a full pass: the present ones and the missing ones.
+    #[must_use]
+    pub fn after(&self, reading: &Reading) -> Self {
+        if reading.is_off || !reading.is_complete() {
+            return self.clone();
+        }
+        let mut labels = [self.missing_from(reading), present_in(reading)].concat();
+        labels.sort();
+        labels.truncate(MAX_PARTS);
+        Self(labels)
+    }
+
+    /// No longer expects parts with this label. If one is still there, the next pass remembers it again.
+    pub fn forget(&mut self, label: &str) {
+        self.0.retain(|known| known != label);
+    }
+}
+
+fn present_in(reading: &Reading) -> Vec<String> {
+    reading.parts.iter().filter(|part| is_remembered(part) && !part.is_absent()).map(Part::label).collect()
+}
+
+/// Drives and memory are left to the host's inventory, and other sensors come and go with the host's load.
+fn is_remembered(part: &Part) -> bool {
+    match part.kind {
+        PartKind::PowerSupply | PartKind::Processor | PartKind::NetworkAdapter => true,
+        PartKind::Sensor => part.path.contains("/Fans/") || part.name.to_ascii_lowercase().contains("fan"),
+        _ => false,
+    }
+}

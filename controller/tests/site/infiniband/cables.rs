@@ -1,0 +1,209 @@
+//! Adapters and cables that are lost, replaced or mixed up. A port's first cable has the number of its GUID's last digits.
+
+use app::drivers::Infiniband;
+use proto::{
+    common::InstanceId,
+    fabric::CableReading,
+    forge::{TenantState, forge_server::Forge as _, machine_discovery_info::DiscoveryData},
+    site::{AcceptPartsRequest, AcceptedParts, site_server::Site as _},
+};
+use serde_json::json;
+use tonic::{Code, Request, Status};
+
+use super::{Fabric, absent, guid, reported};
+use crate::support::{Database, host};
+
+const RED: u32 = 0x1a;
+const GREEN: u32 = 0x1b;
+const NO_KEY: u32 = 0;
+
+impl Fabric {
+    /// Hosts 1 and 2 are in different partitions before any cable is reported, as on an upgraded site.
+    async fn cabled(database: &Database) -> (Self, InstanceId) {
+        let mut site = Self::start(database).await;
+        let first = site.member(1, &site.partition("red").await).await;
+        site.member(2, &site.partition("green").await).await;
+        site.plug_as_built().await;
+        (site, first)
+    }
+
+    async fn plug_as_built(&mut self) {
+        for guid in (1..=3).flat_map(|n| [guid(n, 1), guid(n, 2)]) {
+            self.plug(guid, u32::try_from(guid & 0xfff).unwrap());
+        }
+        self.round().await;
+    }
+
+    fn plug(&mut self, guid: u64, switch_port: u32) {
+        self.unplug(guid);
+        self.odd.remove(&guid);
+        self.status.cables.push(CableReading { guid, switch_guid: 1, switch_port });
+    }
+
+    fn unplug(&mut self, guid: u64) {
+        self.status.cables.retain(|cable| cable.guid != guid);
+        self.odd.insert(guid, absent());
+    }
+
+    /// The first ports of hosts 1 and 2 show up on each other's cable.
+    async fn mix_up(&mut self) {
+        self.plug(guid(1, 1), 0x201);
+        self.plug(guid(2, 1), 0x101);
+        self.round().await;
+    }
+
+    async fn first_keys(&mut self) -> [u32; 2] {
+        [self.keys(1).await[0], self.keys(2).await[0]]
+    }
+
+    async fn accept(&self, n: usize, moved: &str, missing: bool) -> Result<AcceptedParts, Status> {
+        let request = AcceptPartsRequest { host: format!("host-{n}"), moved: moved.into(), missing };
+        Ok(self.operators.accept_parts(Request::new(request)).await?.into_inner())
+    }
+
+    async fn details(&self, id: &InstanceId) -> String {
+        self.instance(id).await.status.unwrap().tenant.unwrap().state_details
+    }
+
+    async fn withheld(&self, n: usize) -> String {
+        self.detail(n).await.summary.unwrap().withheld
+    }
+}
+
+#[tokio::test]
+async fn a_guid_has_no_key_on_another_hosts_cable_until_it_is_back() {
+    let database = Database::sqlite();
+    let (mut site, id) = Fabric::cabled(&database).await;
+    assert_eq!(site.overview("").await.ports, []);
+    site.unplug(guid(2, 1));
+    site.plug(guid(1, 1), 0x201);
+    site.round().await;
+    assert_eq!(site.keys(1).await, [NO_KEY, RED]);
+    assert!(site.alerts(1).await[0].ends_with("of host-2"));
+    assert!(site.alerts(2).await.concat().contains("has the GUID 0x0002c90300000101 on its cable"));
+    assert!(site.details(&id).await.ends_with("InfiniBand is down on 1 of 2 ports: 0002c90300000101"));
+
+    // Neither a restart, nor a lost link, nor an agent that reports no cables brings the key back.
+    site.driver = Infiniband::of(&site.app).unwrap();
+    site.unplug(guid(1, 1));
+    site.status.cables.clear();
+    site.round().await;
+    assert_eq!(site.keys(1).await, [NO_KEY, RED]);
+
+    site.plug_as_built().await;
+    site.round().await;
+    assert_eq!(site.state(&id).await, TenantState::Ready);
+    assert_eq!(site.overview("").await.ports, []);
+}
+
+#[tokio::test]
+async fn an_operator_has_to_say_for_each_host_what_was_swapped() {
+    for (moved, after_first, after_both) in
+        [("cables", [RED, NO_KEY], [RED, GREEN]), ("adapters", [NO_KEY, RED], [GREEN, RED])]
+    {
+        let database = Database::sqlite();
+        let (mut site, id) = Fabric::cabled(&database).await;
+        site.mix_up().await;
+        assert!(site.accept(1, "", false).await.unwrap_err().message().contains("--moved"));
+        assert_eq!(site.accept(1, "both", false).await.unwrap_err().code(), Code::InvalidArgument);
+        assert_eq!(site.first_keys().await, [NO_KEY; 2]);
+        site.accept(1, moved, false).await.unwrap();
+        assert_eq!(site.first_keys().await, after_first, "{moved}");
+        site.round().await;
+        site.accept(2, moved, false).await.unwrap();
+        site.round().await;
+        assert_eq!(site.first_keys().await, after_both, "{moved}");
+        assert_eq!(site.state(&id).await, TenantState::Ready);
+        assert_eq!(site.overview("").await.ports, []);
+    }
+}
+
+#[tokio::test]
+async fn a_new_cable_keeps_the_key_and_is_guarded_at_once() {
+    let database = Database::sqlite();
+    let (mut site, id) = Fabric::cabled(&database).await;
+    for cable in &mut site.status.cables {
+        cable.switch_guid = 2;
+    }
+    site.round().await;
+    assert_eq!(site.first_keys().await, [RED, GREEN]);
+    assert_eq!(site.details(&id).await, "");
+    assert!(site.alerts(3).await[0].starts_with("IbCableChanged"));
+    assert_eq!(site.withheld(3).await, "");
+    assert_eq!(site.accept(3, "", false).await.unwrap().accepted.len(), 2);
+    site.round().await;
+    assert_eq!(site.alerts(3).await, [""; 0]);
+
+    site.status.cables = vec![CableReading { guid: guid(1, 1), switch_guid: 2, switch_port: 0x201 }];
+    site.round().await;
+    assert_eq!(site.first_keys().await, [NO_KEY, GREEN]);
+}
+
+#[tokio::test]
+async fn one_command_takes_a_replacement_in_under_a_tenant() {
+    let database = Database::sqlite();
+    let (mut site, id) = Fabric::cabled(&database).await;
+    site.unplug(guid(1, 1));
+    site.plug(guid(9, 1), 0x101);
+    site.round().await;
+    assert_eq!(site.details(&id).await, "InfiniBand is down on 1 of 2 ports: 0002c90300000101");
+    assert!(site.overview("").await.ports[0].detail.contains("0x0002c90300000901"));
+    assert!(site.keys(9).await.is_empty());
+
+    site.accept(1, "", false).await.unwrap();
+    assert_eq!(site.state(&id).await, TenantState::Configuring);
+    site.round().await;
+    assert_eq!(site.keys(9).await, [RED]);
+    assert_eq!(site.details(&id).await, "");
+    let ports = site.instance(&id).await.status.unwrap().infiniband.unwrap().ib_interfaces;
+    assert_eq!(ports[0].guid(), "0002c90300000901");
+    assert_eq!(site.accept(1, "", false).await.unwrap(), AcceptedParts::default());
+}
+
+#[tokio::test]
+async fn an_inventory_confirms_only_its_own_hosts_cable() {
+    let database = Database::sqlite();
+    let (mut site, _) = Fabric::cabled(&database).await;
+    site.plug(guid(1, 1), 0x301);
+    site.plug(guid(3, 1), 0x101);
+    site.round().await;
+    assert!(site.allocate(site.request(3, json!(null))).await.is_err());
+    site.inventory(3, vec![reported(guid(3, 1)), reported(guid(3, 2))]).await.unwrap();
+    site.wanted().await;
+    assert_ne!(site.withheld(3).await, "", "the last report is older than the inventory");
+    site.round().await;
+    site.round().await;
+    assert_eq!(site.withheld(3).await, "");
+    assert_eq!(site.keys(1).await, [NO_KEY, RED]);
+}
+
+#[tokio::test]
+async fn lost_parts_withhold_a_host_until_they_are_replaced_or_accepted() {
+    let database = Database::sqlite();
+    let (mut site, _) = Fabric::cabled(&database).await;
+    site.unplug(guid(3, 1));
+    for _ in 0..2 {
+        site.inventory(3, vec![reported(guid(3, 2))]).await.unwrap();
+        site.round().await;
+        assert!(site.withheld(3).await.contains("InfiniBand port 0x0002c90300000301"));
+    }
+    site.plug(guid(9, 1), 0x301);
+    site.inventory(3, vec![reported(guid(9, 1)), reported(guid(3, 2))]).await.unwrap();
+    site.round().await;
+    assert_eq!(site.withheld(3).await, "");
+
+    let mut report = testbed::inventory_report(&(&host(3)).into(), "", "");
+    let Some(DiscoveryData::Info(info)) = &mut report.discovery_data else { unreachable!() };
+    info.infiniband_interfaces.clear();
+    info.inventory.as_mut().unwrap().gpus.pop();
+    site.forge.discover_machine(Request::new(report.clone())).await.unwrap();
+    assert_eq!(site.accept(3, "", false).await.unwrap().missing.len(), 3);
+    let alerts = site.detail(3).await.alerts;
+    assert!(
+        alerts.iter().any(|alert| alert.probe == "PartMissing" && alert.message.contains("lost: GPU")),
+        "{alerts:?}"
+    );
+    assert_eq!(site.accept(3, "", true).await.unwrap().accepted.len(), 3);
+    site.forge.discover_machine(Request::new(report)).await.unwrap();
+    assert_eq!(site.withheld(3).await, "");
+}
