@@ -32,9 +32,20 @@ steps:
   blocked: &apart
   - {from: h1, to: h3, send: udp/53, why: another tenant}
 
+- name: gateways
+  title: d1 and d2 both have the address of blue's gateway
+  arrives:
+  - {from: d1, to: h1, send: arp, source: 10.20.1.1, why: its own host}
+  - {from: h1, to: h2, send: arp, why: the segment carries the ARP of hosts}
+  blocked:
+  - {from: d1, to: h2, send: arp, source: 10.20.1.1, why: h2 would take d1 for its gateway}
+
 - name: route-server
   title: nobody answers at the new route server
-  rollout: {network: {route_servers: [10.180.61.55]}, with: --allow-openings, goes_back: no EVPN session is left}
+  rollout:
+    network: {route_servers: [10.180.61.55]}
+    with: --allow-openings --allow-losses
+    goes_back: no EVPN session is left
   steady: &tenants
   - {from: h1, to: h2, send: udp/53, why: a tenant outside the first stage}
   - {from: h2, to: h1, send: udp/53, why: a tenant outside the first stage}
@@ -52,6 +63,7 @@ steps:
   title: a template announces nothing to the switches
   rollout:
     template: [nvue/etv.nv.j2, "{{ after_kept_interfaces }} action permit", "{{ after_kept_interfaces }} action deny"]
+    with: --allow-losses
     goes_back: no EVPN session is left
   steady: *tenants
   arrives: *free
@@ -72,6 +84,65 @@ steps:
   - {from: outside, to: h3, send: udp/53, why: its DPU gets the agent}
   arrives: *free
   blocked: *apart
+
+- name: lossy-template
+  title: one word in a template turns each permit into a deny
+  rollout:
+    template: &denies [nvue/acl.nv.j2, "action {{ rule.action }}", action deny]
+    refused: "LOSES: etv VPC: permitted traffic from"
+  steady: *tenants
+  arrives: &within
+  - {from: h1, to: h2, send: udp/53, why: a way that the plan names}
+  - {from: h2, to: h1, send: udp/53, why: a way that the plan names}
+
+- name: agreed-loss
+  title: the operator agrees, and the plan was right
+  rollout: {template: *denies, with: --allow-losses}
+  loses_ways: true
+  arrives:
+  - {from: h1, to: outside, send: udp/53, why: a way that the plan does not name}
+  blocked: *within
+
+- name: regained
+  title: a rollback brings the ways back
+  sitectl:
+  - rollout rollback --at-once --wait
+  arrives: *within
+
+- name: full-site
+  title: h4 and h5 join red, so that every DPU serves a tenant
+  sitectl:
+  - instance create --allow-unhealthy --host h4 --interface prefix=10.20.2.0/24,ip=10.20.2.13
+  - instance create --allow-unhealthy --host h5 --interface prefix=10.20.2.0/24,ip=10.20.2.15
+  states: {h4: Assigned/Ready, h5: Assigned/Ready}
+  leases: {h4: 10.20.2.13/32, h5: 10.20.2.15/32}
+  arrives: &queries
+  - {from: h1, to: outside, send: udp/53, why: the lists of d1}
+  - {from: h2, to: outside, send: udp/53, why: the lists of d2}
+  - {from: h3, to: outside, send: udp/53, why: the lists of d3}
+  - {from: h4, to: outside, send: udp/53, why: the lists of d4}
+  - {from: h5, to: outside, send: udp/53, why: the lists of d5}
+
+- name: override
+  title: an override drops all queries, and no DPU notices
+  rollout: {network: {policy_overrides: [{direction: egress, action: deny, protocol: udp, destination_ports: 53}]}}
+  arrives:
+  - {from: h1, to: outside, send: udp/123, why: another port}
+  blocked: *queries
+
+- name: repair
+  title: one command undoes it on all DPUs at once
+  sitectl:
+  - rollout rollback --at-once --allow-openings --wait
+  repaired: *queries
+  arrives: *queries
+  blocked: *apart
+
+- name: repair-again
+  title: a colleague types the same
+  sitectl:
+  - rollout rollback --at-once --allow-openings --wait
+  arrives: *queries
 
 - name: quarantine
   title: h1 is put in quarantine while its DPU has a change on trial

@@ -60,6 +60,10 @@ async fn settings_templates_and_agents_are_rolled_out_under_a_running_tenant() -
             let is_shown = |digest: &str| shown.contains(&digest[..12]);
             ensure!(!runs.is_installed && is_shown(&runs.agent_sha256) && is_shown(&runs.templates_sha256), "{shown}");
         }
+        ensure!(site.metric("rollout_confirmed_dpus")? == Some(2.0));
+        ensure!(site.must("rollout list")?.contains("rolled back"));
+        ensure!(site.must("rollout show 3 --template nvue/etv.nv.j2")?.contains("description = left"));
+        ensure!(site.must("rollout rollback --dry-run")?.contains("back to configuration 1"));
         ensure!(site.history(&rented).await?.len() == history, "the tenant's host has been moved");
         Ok(())
     })

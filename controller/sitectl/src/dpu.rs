@@ -97,7 +97,11 @@ pub(crate) async fn run(command: DpuCommand, mut controller: Controller, format:
                 let quarantine_state = Some(ManagedHostQuarantineState { mode, reason: controller.why.clone() });
                 let request = SetManagedHostQuarantineStateRequest { machine_id, quarantine_state };
                 controller.forge.set_managed_host_quarantine_state(request).await.map_err(failure)?;
-                format!("the DPUs of {host} block all its traffic once they have applied it")
+                let blocked = format!("the DPUs of {host} block all its traffic once they have applied it");
+                match controller.readable_host(id.as_str()).await?.unwrap_or_default().quarantine_leaves_open.as_str() {
+                    "" => blocked,
+                    open => format!("{blocked}; {open} stays open"),
+                }
             };
             format.answer(&serde_json::json!({}), |_| text)
         }
@@ -161,7 +165,7 @@ pub(crate) fn status(dpus: &[DpuStatus], now: SystemTime) -> String {
     )
 }
 
-/// A second table with the builds and templates, if any DPU names its own.
+/// A second table with the builds and templates, if any DPU names its own or has had a rollout.
 fn software(dpus: &[DpuStatus]) -> String {
     let row = |dpu: &DpuStatus| {
         let runs = dpu.software.clone().unwrap_or_default();
@@ -171,14 +175,24 @@ fn software(dpus: &[DpuStatus]) -> String {
             "" => "built in".to_owned(),
             digest => format!("{digest:.12}{}", if runs.takes_templates { "" } else { ", its own" }),
         };
-        [dpu.name.clone(), dpu.fleet_config.to_string(), dpu.agent_version.clone(), build, templates, runs.agent_error]
+        [dpu.name.clone(), fleet_config(dpu), dpu.agent_version.clone(), build, templates, runs.agent_error]
     };
-    match dpus.iter().any(|dpu| dpu.software.is_some()) {
+    match dpus.iter().any(|dpu| dpu.software.is_some() || dpu.fleet_config > 1) {
         true => format!(
             "\n\n{}",
             table(["DPU", "FLEET CONFIG", "AGENT", "BUILD", "TEMPLATES", "ERROR"], dpus.iter().map(row).collect(), "")
         ),
         false => String::new(),
+    }
+}
+
+/// Returns the configuration that a DPU has confirmed, followed by the one that it is to run if they differ.
+fn fleet_config(dpu: &DpuStatus) -> String {
+    let wanted = dpu.fleet_config;
+    match dpu.running_fleet_config {
+        Some(running) if running == wanted => running.to_string(),
+        Some(running) => format!("{running} -> {wanted}"),
+        None => format!("? -> {wanted}"),
     }
 }
 

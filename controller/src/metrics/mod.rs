@@ -128,11 +128,20 @@ async fn open_site(registry: &mut Registry, sources: &Sources) -> Result<()> {
         let capacities = capacities(network, &store.cached().await?.networks());
         pools(registry, &capacities, &stats);
     }
+    if let Some(findings) = rollouts.claim_findings() {
+        let help = "Addresses and numbers with two holders, and networks of the site's machines that tenants can reach";
+        registry.register("claim_findings", help, gauge(findings.total.into()));
+    }
     let due = store.cached().await?.networks().due_renewals();
     registry.register("instance_renewals_due", "New versions that instances have yet to get", gauge(due as u64));
     let help = "1 from when a rollout goes back until the next one begins";
     let is_back = matches!(rollouts.state(), Some("rolling_back" | "rolled_back"));
     registry.register("rollout_rolled_back", help, gauge(is_back.into()));
+    let rollout = rollouts.status().await?;
+    let help = "DPUs that report that they run the target of the current or last rollout";
+    registry.register("rollout_confirmed_dpus", help, gauge(rollout.confirmed_dpus().into()));
+    let help = "DPUs that should have confirmed a rollout, or its way back, and have not";
+    registry.register("rollout_overdue_dpus", help, gauge(rollout.overdue_dpus.into()));
     attention(registry, counters, &stats);
     interlocks::register(registry, store, &stats);
     site(registry, stats);
@@ -142,7 +151,10 @@ async fn open_site(registry: &mut Registry, sources: &Sources) -> Result<()> {
     database(registry, store);
     management_dhcp::register(registry, &sources.management, now);
     if let Some(site) = sources.store.cached_now().filter(|_| sources.switches.firmware_check) {
-        firmware::register(registry, &app::firmware::overview_with(&site.all(), &|record| rules.of(record)));
+        firmware::register(
+            registry,
+            &app::firmware::overview_with(&site.all(), store.firmware_stops(), &|record| rules.of(record)),
+        );
     }
     if let Some(fabric) = sources.fabric.overview(&*store.cached().await?, &sources.switches, None) {
         infiniband::register(registry, fabric);

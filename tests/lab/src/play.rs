@@ -11,18 +11,21 @@ use std::{
 use anyhow::{Context as _, Result, ensure};
 
 use crate::{
-    fabric,
+    claims, fabric,
     hbn::Hbn,
     hosts::{Hosts, forget_neighbors},
     netns::STATE,
     options::Options,
-    probe::{Shot, count_losses, fire, last_arrival},
+    probe::{Shot, count_losses, fire, first_arrivals, last_arrival},
     prompt, routes,
     scenario::{Kind, Probe, Rollout, Scenario, Step},
     site::Product,
     table::{self, Row, only_lacks},
     topology::{Dpu, Machines, Port},
 };
+
+/// A repair has to reach all DPUs within this time after `sitectl` has started.
+const REPAIR_LIMIT: Duration = Duration::from_secs(5);
 
 /// A run of the lab.
 struct Play {
@@ -81,17 +84,21 @@ impl Play {
     /// Runs a step's commands, and waits for their effect. Returns the first refusal.
     fn change(&mut self, step: &Step) -> Result<Option<String>> {
         self.product.silence(&step.silent)?;
-        for line in &step.sitectl {
+        let edit = step.edit.as_ref().map(|changes| claims::command_to_roll_out(&self.product, changes)).transpose()?;
+        for line in step.sitectl.iter().chain(&edit) {
             let line = line.replace("$KIND", self.kind.virtualization()).replace("$GROUPS", STATE);
             if let Err(refusal) = self.product.sitectl(&line)? {
                 return Ok(Some(format!("sitectl {line}: {refusal}; the rest of this step is not run")));
             }
         }
+        if let Some(line) = &step.until {
+            self.product.repeat(line)?;
+        }
         self.states.extend(step.states.clone());
         for name in &step.isolated {
             self.states.remove(Dpu::named(name)?.host);
         }
-        self.product.settle(&self.states, &step.isolated, step.stops.is_none())?;
+        self.product.settle(&self.states, &step.isolated, step.stops.is_none() && step.repaired.is_empty())?;
         Ok(None)
     }
 
@@ -106,6 +113,26 @@ impl Play {
         let (last, refusal) = last_arrival(&shot, || self.change(step))?;
         let (Probe { from, to, .. }, secs) = (probe, last.as_secs_f64());
         self.say(&format!("  the last {probe} from {from} reached {to} {secs:.2} s after sitectl started"))?;
+        Ok(refusal)
+    }
+
+    /// Works like [`Self::change`], and adds a row for each probe that the change has to bring back.
+    fn repair(&mut self, step: &Step, rows: &mut Vec<Row>) -> Result<Option<String>> {
+        self.product.wait_for_streams()?;
+        let shots = step.repaired.iter().map(|probe| self.hosts.aim(probe, true)).collect::<Result<Vec<_>>>()?;
+        let (times, refusal) = first_arrivals(&shots, || self.change(step))?;
+        for (probe, time) in step.repaired.iter().zip(times) {
+            rows.push(Row {
+                from: probe.from.clone(),
+                to: probe.to.clone(),
+                what: format!("first {probe}"),
+                should: format!("in {} s", REPAIR_LIMIT.as_secs()),
+                seen: time.map_or_else(|| "never".to_owned(), |time| format!("{:.2} s", time.as_secs_f64())),
+                reach: None,
+                agrees: time.is_some_and(|time| time <= REPAIR_LIMIT),
+                why: probe.why.clone(),
+            });
+        }
         Ok(refusal)
     }
 
@@ -130,9 +157,12 @@ impl Play {
     }
 
     fn step(&mut self, step: &Step) -> Result<()> {
+        let refused = step.refused.iter().map(|change| change.run(&self.product)).collect::<Result<Vec<_>>>()?;
         let rolled_out = step.rollout.as_ref().map(|rollout| self.roll_out(step, rollout)).transpose()?;
+        let mut repaired = Vec::new();
         let refusal = match &step.stops {
             Some(probe) => self.timed_change(step, probe)?,
+            None if !step.repaired.is_empty() => self.repair(step, &mut repaired)?,
             None => self.change(step)?,
         };
         if let Some(why) = refusal {
@@ -140,8 +170,12 @@ impl Play {
         }
         fabric::converge(self.machines)?;
         self.say(&table::header())?;
-        rolled_out.iter().flatten().try_for_each(|row| self.row(row))?;
+        rolled_out.iter().flatten().chain(&repaired).try_for_each(|row| self.row(row))?;
+        refused.iter().try_for_each(|row| self.row(row))?;
         self.leases(step)?;
+        for (host, addresses) in &step.announces {
+            claims::announce(host, self.hosts.gateway(Port::named(host)?)?, addresses)?;
+        }
         let unfiltered = self.machines.dpus().into_iter().map(Hbn).filter(|_| step.unfiltered);
         let saved = unfiltered.map(|hbn| Ok((hbn.remove_filters()?, hbn))).collect::<Result<Vec<_>>>()?;
         self.probes(step)?;
@@ -174,7 +208,9 @@ impl Play {
         let arrivals = self.arrivals(&shots, &step.name)?;
         for (((probe, should), shot), seen) in probes.into_iter().zip(&shots).zip(arrivals) {
             let question = probe.reach_question().filter(|(host, _)| {
-                !step.unfiltered && self.states.get(*host).is_some_and(|state| state.starts_with("Assigned/"))
+                !step.unfiltered
+                    && !step.loses_ways
+                    && self.states.get(*host).is_some_and(|state| state.starts_with("Assigned/"))
             });
             let reach = question.map(|(host, port)| self.product.reach(host, &shot.recipe, &port)).transpose()?;
             let (from, to, why) = (probe.from.clone(), probe.to.clone(), probe.why.clone());

@@ -97,6 +97,40 @@ pub(crate) fn last_arrival<T>(shot: &Shot, change: impl FnOnce() -> Result<T>) -
     })
 }
 
+/// Sends blocked probes from the start of `change` on. Returns how long after that each first arrived, if it did.
+pub(crate) fn first_arrivals<T>(
+    shots: &[Shot],
+    change: impl FnOnce() -> Result<T>,
+) -> Result<(Vec<Option<Duration>>, T)> {
+    for shot in shots {
+        let early = first_arrival(shot, Instant::now(), PAUSE)?;
+        ensure!(early.is_none(), "a probe from {} arrives before the change", shot.sender);
+    }
+    let began = Instant::now();
+    scope(|threads| {
+        let senders: Vec<_> =
+            shots.iter().map(|shot| threads.spawn(move || first_arrival(shot, began, LOST_AFTER))).collect();
+        let changed = change();
+        let times = senders.into_iter().map(|sender| sender.join().ok().context("a thread that sends has panicked")?);
+        Ok((times.collect::<Result<_>>()?, changed?))
+    })
+}
+
+fn first_arrival(shot: &Shot, began: Instant, limit: Duration) -> Result<Option<Duration>> {
+    let mut flight = Flight::open(shot)?;
+    loop {
+        flight.send()?;
+        sleep(SHORT_PAUSE);
+        flight.look()?;
+        if flight.arrived {
+            return Ok(Some(began.elapsed()));
+        }
+        if began.elapsed() > limit {
+            return Ok(None);
+        }
+    }
+}
+
 /// Sends probes one after the other while `change` runs. Returns for each how often it was sent, and how often lost.
 pub(crate) fn count_losses<T>(shots: &[Shot], change: impl FnOnce() -> Result<T>) -> Result<(Vec<(usize, usize)>, T)> {
     ensure!(fire(shots)?.iter().all(|arrived| *arrived), "a probe does not arrive before the change");
@@ -226,7 +260,9 @@ fn receiver(shot: &Shot) -> Result<Socket> {
 }
 
 fn frame_sender() -> Result<Box<dyn DataLinkSender>> {
-    let interface = pnet_datalink::interfaces().into_iter().find(|it| it.name == "eth0").context("no eth0")?;
+    // A DPU sends from its gateway's interface.
+    let sends = |name: &str| name == "eth0" || name.starts_with("vlan");
+    let interface = pnet_datalink::interfaces().into_iter().find(|it| sends(&it.name)).context("no eth0 or SVI")?;
     match pnet_datalink::channel(&interface, Config { promiscuous: false, ..Config::default() })? {
         Channel::Ethernet(sender, _) => Ok(sender),
         _ => Err(io::Error::from(ErrorKind::Unsupported).into()),

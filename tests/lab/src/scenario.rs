@@ -3,7 +3,7 @@
 use std::{
     collections::BTreeMap,
     fmt,
-    net::{IpAddr, Ipv6Addr},
+    net::{IpAddr, Ipv4Addr, Ipv6Addr},
 };
 
 use anyhow::{Context as _, Result, bail};
@@ -67,6 +67,13 @@ pub(crate) struct Step {
     /// A DPU, and a command of `sitectl` whose change it has on trial when the step begins.
     pub(crate) on_trial: Option<(String, String)>,
     pub(crate) sitectl: Vec<String>,
+    /// Changes to the site's networks that are rolled out after these commands. Only the probes judge them.
+    pub(crate) edit: Option<Value>,
+    /// A command of `sitectl` that is then repeated until it succeeds.
+    pub(crate) until: Option<String>,
+    pub(crate) refused: Vec<Refusal>,
+    /// Addresses that hosts announce by BGP from this step on.
+    pub(crate) announces: BTreeMap<String, Vec<Ipv4Addr>>,
     pub(crate) rollout: Option<Rollout>,
     /// Probes that are sent all through the rollout, and of which none may be lost.
     pub(crate) steady: Vec<Probe>,
@@ -80,12 +87,27 @@ pub(crate) struct Step {
     pub(crate) ipv6: BTreeMap<String, Ipv6Addr>,
     /// The lab removes the DPUs' filters during this step.
     pub(crate) unfiltered: bool,
+    /// The DPUs run templates that lose ways, so `reach` is not asked.
+    pub(crate) loses_ways: bool,
     /// A probe that is sent all through the step, in which no agent gets a signal. The lab prints when it last arrived.
     pub(crate) stops: Option<Probe>,
+    /// Probes that are blocked when the step begins, and that its commands have to bring back within five seconds. No
+    /// agent gets a signal.
+    pub(crate) repaired: Vec<Probe>,
     pub(crate) arrives: Vec<Probe>,
     pub(crate) blocked: Vec<Probe>,
     /// What the lab cannot decide, for the table.
     pub(crate) not_run: Vec<String>,
+}
+
+/// A change that the site has to refuse: a command of `sitectl`, or a rollout of changes to its networks.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Refusal {
+    pub(crate) sitectl: Option<String>,
+    pub(crate) network: Option<Value>,
+    /// A part of the complaint.
+    pub(crate) because: String,
 }
 
 /// What a step rolls out.
@@ -102,6 +124,8 @@ pub(crate) struct Rollout {
     pub(crate) with: String,
     /// A part of the reason for which it goes back in its first stage. Without one, it has to reach all DPUs.
     pub(crate) goes_back: Option<String>,
+    /// A part of the complaint with which it has to be refused instead.
+    pub(crate) refused: Option<String>,
 }
 
 #[derive(Debug, Clone, Copy, Deserialize)]
@@ -120,6 +144,8 @@ pub(crate) struct Probe {
     pub(crate) from: String,
     /// A port, a server, a DPU at its loopback address, or `gateway`: the sender's DPU at the gateway's address.
     pub(crate) to: String,
+    /// The packet's destination, if that is not the receiver's own address.
+    pub(crate) at: Option<IpAddr>,
     pub(crate) send: Payload,
     #[serde(default)]
     pub(crate) ipv6: bool,
@@ -204,6 +230,7 @@ impl fmt::Display for Probe {
         let words = [
             Some(port.map_or_else(|| name.to_owned(), |port| format!("{name}/{port}"))),
             self.ipv6.then(|| "IPv6".into()),
+            self.at.map(|address| address.to_string()),
             self.source.map(|_| "forged".into()),
             self.tag.map(|tag| format!("tag {tag}")),
             self.direct.then(|| "to its MAC".into()),
@@ -231,6 +258,10 @@ impl Probe {
     /// The host and the `--port` for `sitectl instance reach`, if that can be asked about this probe.
     pub(crate) fn reach_question(&self) -> Option<(&'static str, String)> {
         let host = Port::named(&self.from).ok()?.dpu.host;
+        // It does not know which host has announced an address.
+        if self.at.is_some() && Port::named(&self.to).is_ok() {
+            return None;
+        }
         // It knows a port by its address, so it takes a forged packet for one of the first port.
         if self.tag.is_some() || self.direct || self.vxlan.is_some() || (self.source.is_some() && self.from != host) {
             return None;
@@ -253,6 +284,11 @@ impl Scenario {
     /// The scenario of rollouts, which has bridged VPCs.
     pub(crate) fn of_rollouts() -> Result<Self> {
         Self::parse(include_str!("../rollouts.yaml"), Kind::Bridged)
+    }
+
+    /// The scenario of claims and walls, which has bridged VPCs.
+    pub(crate) fn of_claims() -> Result<Self> {
+        Self::parse(include_str!("../claims.yaml"), Kind::Bridged)
     }
 
     fn parse(text: &str, kind: Kind) -> Result<Self> {
@@ -300,6 +336,7 @@ mod tests {
         for kind in [Kind::Bridged, Kind::Routed] {
             assert!(Scenario::of(kind).unwrap().steps.iter().any(|step| !step.blocked.is_empty()));
         }
+        assert!(Scenario::of_claims().unwrap().steps.iter().any(|step| !step.refused.is_empty()));
         assert!(Scenario::of_rollouts().unwrap().steps.iter().any(|step| !step.steady.is_empty()));
     }
 

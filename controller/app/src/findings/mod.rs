@@ -8,7 +8,7 @@ use attestation::Challenged;
 use fleet::{HostRecord, TypedFinding};
 
 pub(crate) use decommission::{DHCP_REPORTS, DhcpReport, DhcpReports, FACTORY_RESET, is_factory_reset};
-pub(crate) use rollout::{DatedMark, Reached};
+pub(crate) use rollout::{DatedMark, Given, Reached};
 
 /// The challenge that the host's next quote has to answer, whatever comes of that.
 pub(crate) const CHALLENGED: TypedFinding<Challenged> = TypedFinding::named("boot.challenged");

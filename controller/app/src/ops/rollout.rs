@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use data_encoding::HEXLOWER;
-use fleet::{HostRecord, Vpc, network::Isolation};
+use fleet::{Dpu, HostRecord, Vpc, network::Isolation};
 use proto::{BUILD_PART_BYTES, MAX_BUILD_PARTS, forge, site};
 use sha2::{Digest as _, Sha256};
 
@@ -13,8 +13,8 @@ use super::{
     error::{OpError, invalid},
 };
 use crate::{
-    network::conflicts_with_vpc,
-    rollout::{AgentBuild, FleetConfig, RolloutError},
+    network::{SiteClaims, conflicts_with_vpc},
+    rollout::{AgentBuild, Consent, Course, FleetConfig, Pace, RolloutError},
     site_file::SiteFile,
 };
 
@@ -43,6 +43,34 @@ impl Operations {
         self.config_of(record).map_or(0, |config| config.number)
     }
 
+    /// Returns the number of the fleet configuration that a DPU's last report shows, if that is known.
+    #[must_use]
+    pub fn running_fleet_config_of(&self, record: &HostRecord, dpu: &Dpu) -> Option<u32> {
+        self.rollouts.running_config(record, dpu)
+    }
+
+    /// Returns true if a new tenant of this host would run under a change that is on trial or being undone.
+    pub(super) fn has_unproven_config(&self, record: &HostRecord) -> bool {
+        self.rollouts.fleet.view().is_some_and(|view| view.is_unproven_on(record))
+    }
+
+    /// Lists the stored fleet configurations, the newest first.
+    pub async fn fleet_configs(&self, caller: &Caller) -> Result<site::FleetConfigs, OpError> {
+        caller.require(Permission::Read)?;
+        Ok(self.rollouts.configs().await?)
+    }
+
+    /// Returns a stored fleet configuration without its password.
+    pub async fn fleet_config(
+        &self,
+        caller: &Caller,
+        request: &site::GetFleetConfigRequest,
+    ) -> Result<site::FleetConfigDetail, OpError> {
+        // A site may have written a secret into a template.
+        caller.require(if request.template.is_empty() { Permission::Read } else { Permission::Operate })?;
+        Ok(self.rollouts.config_detail(request.number, &request.template).await?)
+    }
+
     /// What a rollout would change. Its build does not have to be uploaded yet.
     pub async fn plan_rollout(
         &self,
@@ -50,7 +78,7 @@ impl Operations {
         request: site::RolloutRequest,
     ) -> Result<site::RolloutPlan, OpError> {
         caller.require(Permission::Operate)?;
-        Ok(self.rollouts.plan(edit_of(request, 0)?).await?)
+        Ok(self.rollouts.plan(self.edit_for(request, 0).await?).await?)
     }
 
     /// Begins a rollout, unless it would change nothing.
@@ -67,8 +95,9 @@ impl Operations {
             }
             None => 0,
         };
-        let may_open = request.allow_openings;
-        self.rollouts.start(author_of_change(caller)?, edit_of(request, parts)?, may_open).await?;
+        let consent = Consent { to_openings: request.allow_openings, to_losses: request.allow_losses };
+        let course = Course { pace: pace_of(&request.racks, request.at_once)?, ..Course::default() };
+        self.rollouts.start(author_of_change(caller)?, self.edit_for(request, parts).await?, consent, course).await?;
         Ok(self.rollouts.status().await?)
     }
 
@@ -79,10 +108,44 @@ impl Operations {
         Ok(self.rollouts.status().await?)
     }
 
-    /// Takes an open rollout back, or rolls the former configuration out.
-    pub async fn revert_rollout(&self, caller: &Caller, may_open: bool) -> Result<site::Rollout, OpError> {
+    /// Lets the open rollout go on in the named racks, or on all DPUs at once.
+    pub async fn steer_rollout(
+        &self,
+        caller: &Caller,
+        request: &site::SteerRolloutRequest,
+    ) -> Result<site::Rollout, OpError> {
         caller.require(Permission::Operate)?;
-        self.rollouts.revert(author_of_change(caller)?, may_open).await?;
+        let pace = pace_of(&request.racks, request.at_once)?;
+        if pace == Pace::Growing {
+            return Err(invalid("racks", "are needed unless `at_once` is set"));
+        }
+        self.rollouts.steer(author_of_change(caller)?, pace).await?;
+        Ok(self.rollouts.status().await?)
+    }
+
+    /// Takes an open rollout back, or rolls the former configuration out. [`Self::roll_back`] can name another.
+    pub async fn revert_rollout(&self, caller: &Caller, may_open: bool) -> Result<site::Rollout, OpError> {
+        self.roll_back(caller, site::RevertRolloutRequest { allow_openings: may_open, ..Default::default() }).await
+    }
+
+    /// Says where a rollback would go, and what it would change.
+    pub async fn plan_rollback(
+        &self,
+        caller: &Caller,
+        request: site::RevertRolloutRequest,
+    ) -> Result<site::RollbackPlan, OpError> {
+        caller.require(Permission::Operate)?;
+        Ok(self.rollouts.plan_rollback(request).await?)
+    }
+
+    /// Goes back to a fleet configuration. Repeating the request changes nothing.
+    pub async fn roll_back(
+        &self,
+        caller: &Caller,
+        request: site::RevertRolloutRequest,
+    ) -> Result<site::Rollout, OpError> {
+        caller.require(Permission::Operate)?;
+        self.rollouts.revert(author_of_change(caller)?, request).await?;
         Ok(self.rollouts.status().await?)
     }
 
@@ -136,6 +199,23 @@ impl Operations {
         part.ok_or_else(|| OpError::FailedPrecondition("the site has no such part of a build".to_owned()))
     }
 
+    /// Returns what a request makes of the active configuration, with new walls if it asks for them.
+    async fn edit_for(
+        &self,
+        request: site::RolloutRequest,
+        parts: u32,
+    ) -> Result<impl FnOnce(FleetConfig) -> FleetConfig + use<>, OpError> {
+        let held: Option<SiteClaims> = if request.renew_walls { Some(self.rollouts.held().await?) } else { None };
+        let edit = edit_of(request, parts)?;
+        Ok(move |active: FleetConfig| {
+            let mut config = edit(active);
+            if let Some(held) = &held {
+                config.renew_walls(held);
+            }
+            config
+        })
+    }
+
     /// Refuses new prefixes that the settings of an open rollout have no place for, or would not isolate.
     pub(super) fn check_fits_rollout(&self, vpc: &Vpc) -> Result<(), OpError> {
         let Some(view) = self.rollouts.fleet.view() else { return Ok(()) };
@@ -143,7 +223,9 @@ impl Operations {
         let agreed = target.network.isolation == Isolation::Open;
         let is_opened = !agreed && target.network.leaves_open(vpc) && !view.active.network.leaves_open(vpc);
         let opened = is_opened.then(|| "it would not be isolated from other VPCs".to_owned());
-        match conflicts_with_vpc(&target.network, vpc).into_iter().chain(opened).next() {
+        let known = view.active.network.collisions_with(vpc);
+        let overlaps = target.network.collisions_with(vpc).into_iter().filter(|overlap| !known.contains(overlap));
+        match conflicts_with_vpc(&target.network, vpc).into_iter().chain(overlaps).chain(opened).next() {
             Some(why) => {
                 Err(OpError::FailedPrecondition(format!("this does not fit rollout {}: {why}", target.number)))
             }
@@ -152,12 +234,26 @@ impl Operations {
     }
 }
 
+fn pace_of(racks: &[String], at_once: bool) -> Result<Pace, OpError> {
+    if racks.is_empty() {
+        return Ok(if at_once { Pace::AtOnce } else { Pace::Growing });
+    }
+    if at_once {
+        return Err(invalid("at_once", "cannot be combined with `racks`"));
+    }
+    let mut named = std::collections::HashSet::new();
+    if let Some(twice) = racks.iter().find(|rack| !named.insert(*rack)) {
+        return Err(invalid("racks", format_args!("have `{}` twice", twice.escape_default())));
+    }
+    Ok(Pace::Racks(racks.to_vec()))
+}
+
 /// What a request makes of the active configuration. Its build has so many `parts`.
 fn edit_of(request: site::RolloutRequest, parts: u32) -> Result<impl FnOnce(FleetConfig) -> FleetConfig, OpError> {
     let read = |text: String| {
-        let network =
-            SiteFile::parse_network("site_file", &text).map_err(|error| OpError::InvalidArgument(error.to_string()))?;
-        network.map(Arc::new).ok_or_else(|| invalid("site_file", "has no `network`"))
+        let (network, servers) = SiteFile::parse_network_and_servers("site_file", &text)
+            .map_err(|error| OpError::InvalidArgument(error.to_string()))?;
+        network.map(|network| (network, servers)).ok_or_else(|| invalid("site_file", "has no `network`"))
     };
     let network = request.site_file.map(read).transpose()?;
     let files = || request.templates.iter().flat_map(|set| &set.files);
@@ -174,7 +270,10 @@ fn edit_of(request: site::RolloutRequest, parts: u32) -> Result<impl FnOnce(Flee
     };
     let (agent, templates) = (request.agent_sha256.map(build).transpose()?, request.templates);
     Ok(move |mut config: FleetConfig| {
-        config.network = network.unwrap_or(config.network);
+        if let Some((network, servers)) = network {
+            config.set_network(Arc::new(network));
+            config.servers = Arc::new(servers);
+        }
         config.agent = agent.unwrap_or(config.agent);
         match templates {
             Some(templates) => config.with_templates(templates),

@@ -6,9 +6,10 @@
 //! 1. While the whole site is paused after a restore, nothing happens.
 //! 2. A rollback that has begun is completed.
 //! 3. The reached DPUs are judged. If too many are worse, the rollout goes back, even if an operator has paused it.
+//!    A rollback pauses instead, because going back would bring the mistake back. A repair at once is not judged.
 //! 4. A paused rollout, or one whose stage is still soaking, waits.
 //! 5. The target is checked against what was allocated since the plan. A conflict sends the rollout back.
-//! 6. The next stage begins. If no candidate is left, the rollout finishes.
+//! 6. The next stage begins, or the rollout finishes or waits, as `next_hosts` says.
 //!
 //! Hosts are changed in several transactions. The phase `RollingBack` is stored before the first of them, and `Done` or
 //! `RolledBack` after the last, so the next step takes up the work after a crash.
@@ -18,7 +19,7 @@ use std::{
     sync::{Arc, atomic::Ordering},
 };
 
-use fleet::{FindingId, HostRecord, SiteCache, network::SiteNetwork};
+use fleet::{HostRecord, SiteCache, network::SiteNetwork};
 use proto::MachineId;
 use store::{Author, StoreError, Tx};
 use tokio::task::consume_budget;
@@ -28,27 +29,40 @@ use types::Timestamp;
 use super::{
     candidates::working_dpus,
     config::FleetConfig,
+    course::{Halt, Pace},
     fleet::FleetView,
+    next_hosts::NextHosts,
     rollouts::{LockedView, RolloutError, Rollouts},
-    stages::next_stage,
-    stored::Phase,
+    stored::{Phase, Rollout},
     watch::{DpuCondition, Tally, WatchedDpu, blocking_alerts, failed_build, judge_dpu},
 };
 use crate::{
-    findings::Reached,
+    findings::{Given, Reached},
     inventory::give_missing_addresses,
-    network::{AdoptError, check_settings, note_adopted},
+    network::{AdoptError, note_adopted},
     status::power::is_stopped,
 };
 
 /// One transaction changes at most this many hosts, so that other writers get their turn.
 const HOSTS_PER_COMMIT: usize = 100;
 
+const NO_DPU_CAN_TRY: &str = "no DPU can try it: it waits for one that is fenced, silent or stopped, or for \
+                              `sitectl rollout resume --at-once`";
+const RACKS_ARE_DONE: &str = "the named racks have it: name the next with `sitectl rollout resume --rack RACK`";
+
 /// What a rollout does next.
 enum NextStep {
     Wait,
     Proceed,
-    RollBack { reason: String },
+    RollBack {
+        reason: String,
+    },
+    Halt {
+        halt: Halt,
+        reason: String,
+    },
+    /// The DPUs that have halted a rollback have recovered.
+    Resume,
 }
 
 /// A stage that is beginning.
@@ -79,21 +93,27 @@ impl Rollouts {
     /// Takes the step that is due, for a caller that holds the lock already.
     pub(super) async fn step(&self, locked: &mut LockedView<'_>) -> Result<(), StoreError> {
         let Some(target) = locked.view.target.clone() else { return Ok(()) };
-        let Some(phase) = locked.view.state.open_rollout().map(|rollout| rollout.phase) else { return Ok(()) };
+        let Some(rollout) = locked.view.state.open_rollout() else { return Ok(()) };
         if self.store.paused_since().is_some() {
             return Ok(());
         }
         let cache = self.store.cached().await?;
-        if phase == Phase::RollingBack {
+        if rollout.phase == Phase::RollingBack {
             return self.roll_back(&mut locked.view, &cache).await;
         }
         // This is repeated at each step, because a host that is added meanwhile gets numbers by the active settings.
         if adds_pools(&locked.view.active.network, &target.network) {
             give_missing_addresses(&self.store, &target.network, Timestamp::now()).await?;
         }
-        match self.decide(&locked.view, phase, &target, &cache).await? {
+        match self.decide(&locked.view, rollout, &target, &cache).await? {
             NextStep::Wait => Ok(()),
-            NextStep::Proceed => self.proceed(&mut locked.view, &target, &cache).await,
+            NextStep::Proceed => self.proceed(locked, &target, &cache).await,
+            NextStep::Halt { halt, reason } => self.halt(locked, halt, reason).await,
+            NextStep::Resume => {
+                locked.view.state.set_halt(None);
+                let author = Author::controller("its DPUs have recovered");
+                self.enter_phase(locked, Some(&author), Phase::Running, "resumed", String::new()).await
+            }
             NextStep::RollBack { reason } => {
                 error!(rollout = target.number, reason, "the rollout goes back");
                 let author = Author::controller(reason.clone());
@@ -103,24 +123,54 @@ impl Rollouts {
         }
     }
 
+    async fn halt(&self, locked: &mut LockedView<'_>, halt: Halt, reason: String) -> Result<(), StoreError> {
+        info!(reason, "the rollout pauses");
+        locked.view.state.set_halt(Some(halt));
+        let author = Author::controller(reason.clone());
+        self.enter_phase(locked, Some(&author), Phase::Paused, "paused", reason).await
+    }
+
     async fn decide(
         &self,
         view: &FleetView,
-        phase: Phase,
+        rollout: &Rollout,
         target: &FleetConfig,
         cache: &SiteCache,
     ) -> Result<NextStep, StoreError> {
-        let tally = self.tally_dpus(view, target, cache).await;
-        if let Some(reason) = tally.rollback_reason(&self.settings) {
-            return Ok(NextStep::RollBack { reason });
-        }
-        if phase == Phase::Paused || !tally.is_stage_over() {
-            return Ok(NextStep::Wait);
+        if rollout.course.pace != Pace::AtOnce {
+            let tally = self.tally_dpus(view, target, cache).await;
+            if let Some(step) = self.step_by_tally(rollout, &tally) {
+                return Ok(step);
+            }
         }
         if let Some(reason) = self.conflict_since_plan(view, target, cache).await? {
             return Ok(NextStep::RollBack { reason });
         }
         Ok(NextStep::Proceed)
+    }
+
+    /// Returns `None` if neither the DPUs nor a pause stand against the next stage.
+    fn step_by_tally(&self, rollout: &Rollout, tally: &Tally) -> Option<NextStep> {
+        let is_paused = rollout.phase == Phase::Paused;
+        if let Some(reason) = tally.rollback_reason(&self.settings) {
+            if rollout.course.restores.is_none() {
+                return Some(NextStep::RollBack { reason });
+            }
+            if is_paused {
+                return Some(NextStep::Wait);
+            }
+            if tally.worse > rollout.course.accepted_worse {
+                return Some(NextStep::Halt { halt: Halt::Worse(tally.worse), reason });
+            }
+        }
+        if !tally.is_stage_over() {
+            return Some(NextStep::Wait);
+        }
+        match rollout.course.halt {
+            Some(Halt::Worse(_)) => Some(NextStep::Resume),
+            _ if is_paused => Some(NextStep::Wait),
+            _ => None,
+        }
     }
 
     /// Judges the watched DPUs of all stages so far, and records the result in the watch.
@@ -138,7 +188,9 @@ impl Rollouts {
             let Some(record) = cache.current(&stored.host.id) else { continue };
             let rules = self.queries.rules().of(&stored);
             for dpu in record.dpus.iter() {
-                if reached.mark.unwatched.contains(dpu.id.as_str()) {
+                // A fenced DPU gets nothing, and its versions are those of another database.
+                let is_fenced = record.numbers_of(&dpu.id).held.is_some();
+                if is_fenced || reached.mark.unwatched.contains(dpu.id.as_str()) {
                     continue;
                 }
                 let condition = judge_dpu(&record, dpu, &reached, &view.active, target, &rules);
@@ -168,7 +220,8 @@ impl Rollouts {
         let Some(rollout) = &view.state.rollout else { return Ok(None) };
         let active = &view.active.network;
         let new = &target.network;
-        if rollout.stage == 0 || active == new {
+        let begins_first_stage = rollout.stage == 0 && rollout.course.pace != Pace::AtOnce;
+        if begins_first_stage || active == new {
             return Ok(None);
         }
         if !rollout.may_open {
@@ -177,7 +230,7 @@ impl Rollouts {
                 return Ok(Some(format!("VPC `{}` would not be isolated from other VPCs", vpc.name)));
             }
         }
-        match check_settings(&mut self.store.read().await?, active, new).await {
+        match self.check_network(&view.active, target).await {
             Ok(()) => Ok(None),
             Err(AdoptError::Store(error)) => Err(error),
             Err(conflict) => Ok(Some(types::one_line(&conflict.to_string().replace('\n', " ")))),
@@ -187,21 +240,34 @@ impl Rollouts {
     /// Begins the next stage, or finishes the rollout if no candidate is left.
     async fn proceed(
         &self,
-        view: &mut FleetView,
+        locked: &mut LockedView<'_>,
         target: &Arc<FleetConfig>,
         cache: &SiteCache,
     ) -> Result<(), StoreError> {
         let records = cache.all();
         let working_dpus = working_dpus(cache, self.queries.rules());
-        let candidates = self.candidates(view, target, cache, &records, &working_dpus).await;
-        let hosts = next_stage(candidates, self.settings.first_hosts.into());
-        if hosts.is_empty() {
-            return self.finish(view, target, &records).await;
-        }
+        let view = &mut locked.view;
+        let hosts = match self.next_hosts(view, target, cache, &records, &working_dpus).await {
+            NextHosts::Stage(hosts) => hosts,
+            NextHosts::Rest => return self.finish(view, target, &records).await,
+            NextHosts::AwaitRacks => return self.halt(locked, Halt::RacksDone, RACKS_ARE_DONE.to_owned()).await,
+            NextHosts::AwaitDpus => return self.await_dpus(view).await,
+        };
         self.begin_stage(view, target, &hosts, &working_dpus).await?;
         // This starts the clocks of the new stage's DPUs, and lets the status name them at once.
         self.tally_dpus(view, target, cache).await;
         Ok(())
+    }
+
+    /// Has the status say why the rollout does not move.
+    async fn await_dpus(&self, view: &mut FleetView) -> Result<(), StoreError> {
+        let Some(rollout) = &mut view.state.rollout else { return Ok(()) };
+        if rollout.reason == NO_DPU_CAN_TRY {
+            return Ok(());
+        }
+        rollout.reason = NO_DPU_CAN_TRY.to_owned();
+        let tx = self.begin_change(None).await?;
+        self.commit(tx, view).await
     }
 
     /// Gives `hosts` the target as the next stage. The stage's number is committed with its first hosts, so a stage
@@ -215,6 +281,7 @@ impl Rollouts {
     ) -> Result<(), StoreError> {
         let Some(rollout) = &mut view.state.rollout else { return Ok(()) };
         rollout.stage += 1;
+        rollout.reason.clear();
         let stage = Stage { number: rollout.stage, working_dpus };
         info!(rollout = target.number, stage = stage.number, hosts = hosts.len(), "a stage of the rollout begins");
         let controller = Author::controller("no DPU has got worse");
@@ -224,7 +291,7 @@ impl Rollouts {
             // The audit log gets one event for the whole stage.
             let author = if index == 0 { Some(&controller) } else { None };
             let mut tx = self.begin_change(author).await?;
-            self.give_target(&mut tx, batch, target, Some(&stage)).await?;
+            self.give(&mut tx, view, batch, target, Some(&stage)).await?;
             tx.describe(description.clone());
             self.commit(tx, view).await?;
         }
@@ -242,23 +309,23 @@ impl Rollouts {
             records.iter().map(Arc::as_ref).filter(|record| !view.has_reached(record)).collect();
         for batch in remaining.chunks(HOSTS_PER_COMMIT) {
             let mut tx = self.begin_change(None).await?;
-            self.give_target(&mut tx, batch, target, None).await?;
+            self.give(&mut tx, view, batch, target, None).await?;
             tx.commit().await?;
         }
-        view.state.former = Some(view.state.active);
-        view.state.active = target.number;
+        view.state.activate(target.number);
         view.active = Arc::clone(target);
         self.close(view, Phase::Done).await?;
         give_missing_addresses(&self.store, &target.network, Timestamp::now()).await
     }
 
-    /// Marks hosts as reached, each under a new network version. In a stage, the mark also records what was wrong with
+    /// Gives hosts `config`, each under a new network version. In a stage, the mark also records what was wrong with
     /// the host's DPUs before, so that the target is not blamed for it.
-    async fn give_target(
+    async fn give(
         &self,
         tx: &mut Tx,
+        view: &FleetView,
         hosts: &[&HostRecord],
-        target: &FleetConfig,
+        config: &FleetConfig,
         stage: Option<&Stage<'_>>,
     ) -> Result<(), StoreError> {
         let now = Timestamp::now();
@@ -268,7 +335,8 @@ impl Rollouts {
             if Reached::is_unreadable(record) {
                 continue;
             }
-            let mut mark = Reached::new(target.number, version);
+            let mut mark =
+                Reached::new(record, view.config_of(record).number, Given { config: config.number, version });
             if let Some(stage) = stage {
                 mark.stage = Some(stage.number);
                 let rules = self.queries.rules().of(record);
@@ -287,16 +355,12 @@ impl Rollouts {
 
     /// Gives all reached hosts the active configuration again, without stages and without waiting for their DPUs.
     async fn roll_back(&self, view: &mut FleetView, cache: &SiteCache) -> Result<(), StoreError> {
-        let mut reached = cache.all();
+        let records = cache.all();
+        let mut reached: Vec<&HostRecord> = records.iter().map(Arc::as_ref).collect();
         reached.retain(|record| view.has_reached(record) || Reached::is_unreadable(record));
         for batch in reached.chunks(HOSTS_PER_COMMIT) {
             let mut tx = self.begin_change(None).await?;
-            for record in batch {
-                let version = raise_network_version(&mut tx, record, Timestamp::now()).await?;
-                if version.is_some() && !Reached::is_unreadable(record) {
-                    tx.remove_finding(&record.host.id, FindingId::ROLLOUT).await?;
-                }
-            }
+            self.give(&mut tx, view, batch, &view.active, None).await?;
             tx.commit().await?;
         }
         self.close(view, Phase::RolledBack).await
@@ -307,11 +371,14 @@ impl Rollouts {
         let Some(target) = view.target.take() else { return Ok(()) };
         let Some(rollout) = &mut view.state.rollout else { return Ok(()) };
         rollout.phase = phase;
-        if phase == Phase::Done && rollout.stage == 0 {
-            rollout.reason = "no working DPU is affected, so all have got it at once, unwatched".to_owned();
+        if phase == Phase::Done {
+            rollout.reason.clear();
+        }
+        if phase == Phase::Done && rollout.stage == 0 && rollout.course.pace != Pace::AtOnce {
+            rollout.reason = "no working DPU is affected, so all were given it at once, unwatched".to_owned();
         }
         // A rollback got its audit event when it began.
-        let author = if phase == Phase::Done { Some(Author::controller("it has reached all DPUs")) } else { None };
+        let author = if phase == Phase::Done { Some(Author::controller("all hosts have been given it")) } else { None };
         let mut tx = self.begin_change(author.as_ref()).await?;
         tx.describe(format!("finished rollout {}", target.number));
         note_adopted(&mut tx, &view.active.network).await?;

@@ -5,7 +5,7 @@
 
 use std::{collections::HashSet, sync::Arc, time::Duration};
 
-use fleet::{Dpu, HostRecord, SiteCache};
+use fleet::{Dpu, HostRecord, Observation, SiteCache};
 use proto::MachineId;
 use tokio::task::consume_budget;
 
@@ -21,7 +21,7 @@ use crate::{findings::Reached, rule_packs::ActiveRules, status::power::is_stoppe
 
 /// A DPU counts as silent if its last report is this much older than the site's newest. The clock is not the measure,
 /// so an outage of the controller does not make all DPUs silent.
-const SILENT_AFTER: Duration = Duration::from_secs(300);
+pub(super) const SILENT_AFTER: Duration = Duration::from_secs(300);
 
 impl Rollouts {
     /// Returns the candidates, sorted by name. The hosts of earlier stages are included, since their number decides the
@@ -70,16 +70,25 @@ impl Rollouts {
 /// Returns the DPUs that can show what a change does: they report without an error, and are neither fenced nor in a
 /// stopped server.
 pub(super) fn working_dpus(cache: &SiteCache, rules: &ActiveRules) -> HashSet<MachineId> {
+    reachable_dpus(cache, rules, |report| report.network_error.is_none())
+}
+
+/// Returns the DPUs that would get a change but report an error already.
+pub(super) fn failing_dpus(cache: &SiteCache, rules: &ActiveRules) -> HashSet<MachineId> {
+    reachable_dpus(cache, rules, |report| report.network_error.is_some())
+}
+
+fn reachable_dpus(cache: &SiteCache, rules: &ActiveRules, is_wanted: fn(&Observation) -> bool) -> HashSet<MachineId> {
     let reports = cache.last_reports();
     let newest = reports.iter().map(|(_, reported_at, _)| *reported_at).max().unwrap_or_default();
-    let mut working = HashSet::new();
+    let mut reachable = HashSet::new();
     for (dpu, reported_at, record) in reports {
         let is_reporting = newest.since(reported_at) < SILENT_AFTER;
-        let reports_no_error = record.observations.get(&dpu).is_some_and(|report| report.network_error.is_none());
+        let has_wanted_report = record.observations.get(&dpu).is_some_and(|report| is_wanted(report));
         let is_fenced = record.numbers_of(&dpu).held.is_some();
-        if is_reporting && reports_no_error && !is_fenced && !is_stopped(&record, &rules.of(&record)) {
-            working.insert(dpu);
+        if is_reporting && has_wanted_report && !is_fenced && !is_stopped(&record, &rules.of(&record)) {
+            reachable.insert(dpu);
         }
     }
-    working
+    reachable
 }

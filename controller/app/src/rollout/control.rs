@@ -1,9 +1,9 @@
-//! Operators plan, start, pause and revert rollouts through these methods.
+//! Operators plan, start, pause and steer rollouts through these methods.
 //!
 //! A rollout starts only if no other is open, its plan has no fault, and the operator has agreed to its openings. The
 //! plan is made anew under the lock that also covers the start, so an outdated preview cannot let a change through.
 
-use std::sync::Arc;
+use std::{collections::HashSet, sync::Arc};
 
 use proto::site;
 use store::{Author, StoreError};
@@ -11,15 +11,24 @@ use types::Timestamp;
 
 use super::{
     config::FleetConfig,
+    course::{Course, Halt, Pace},
     fleet::FleetView,
     plan::plan,
     rollouts::{LockedView, RolloutError, Rollouts, refused},
     stored::{Phase, Rollout},
 };
-use crate::network::{AdoptError, check_settings, note_adopted};
+use crate::network::{AdoptError, note_adopted};
 
 /// An audit event lists at most this many of a rollout's changes.
 const MAX_AUDITED_CHANGES: usize = 10;
+
+/// What an operator has agreed to.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Consent {
+    pub(crate) to_openings: bool,
+    /// Tenants may lose ways that the settings permit.
+    pub(crate) to_losses: bool,
+}
 
 impl Rollouts {
     /// Returns what would change if `edit` were applied to the active configuration. Nothing is stored.
@@ -34,7 +43,7 @@ impl Rollouts {
     }
 
     /// Plans like [`Self::check_and_plan`], but returns refused network settings as faults of the plan.
-    async fn plan_with_faults(
+    pub(super) async fn plan_with_faults(
         &self,
         view: &FleetView,
         target: &Arc<FleetConfig>,
@@ -54,8 +63,8 @@ impl Rollouts {
         view: &FleetView,
         target: &Arc<FleetConfig>,
     ) -> Result<site::RolloutPlan, AdoptError> {
-        if view.active.network != target.network {
-            check_settings(&mut self.store.read().await?, &view.active.network, &target.network).await?;
+        if view.active.network != target.network || view.active.servers != target.servers {
+            self.check_network(&view.active, target).await?;
         }
         let active = Arc::clone(&view.active);
         let target = Arc::clone(target);
@@ -67,31 +76,27 @@ impl Rollouts {
     }
 
     /// Starts to roll out the active configuration as `edit` leaves it. An edit that changes nothing starts nothing.
-    /// `may_open` is the operator's consent to the plan's openings.
     pub(crate) async fn start(
         &self,
         author: Option<&Author>,
         edit: impl FnOnce(FleetConfig) -> FleetConfig,
-        may_open: bool,
+        consent: Consent,
+        course: Course,
     ) -> Result<(), RolloutError> {
         self.store.check_pause()?;
+        self.check_racks(&course.pace).await?;
         let mut locked = self.lock().await?;
         if let Some(open) = locked.view.state.open_rollout() {
             return refused(format!("rollout {} is not over: wait for it, or roll it back", open.target.number));
         }
-        let target = edited_config(&locked.view, edit);
+        let mut target = edited_config(&locked.view, edit);
         let plan = self.plan_with_faults(&locked.view, &target).await?;
-        if !plan.faults.is_empty() {
-            return refused(format!("this cannot be rolled out:\n{}", plan.faults.join("\n")));
-        }
+        check_consent(&plan, consent)?;
+        Arc::make_mut(&mut target).note_consent(&locked.view.active, &plan, consent.to_losses);
         if plan.changes.is_empty() {
             return Ok(());
         }
-        if !plan.openings.is_empty() && !may_open {
-            let openings = plan.openings.join("\n");
-            return refused(format!("this opens ways that are closed; agree with --allow-openings:\n{openings}"));
-        }
-        Ok(self.begin_rollout(&mut locked, author, target, plan).await?)
+        Ok(self.begin_rollout(&mut locked, author, target, plan, course).await?)
     }
 
     /// Stores a planned rollout and takes its first step. The caller must have checked that no rollout is open, that
@@ -102,6 +107,7 @@ impl Rollouts {
         author: Option<&Author>,
         target: Arc<FleetConfig>,
         plan: site::RolloutPlan,
+        course: Course,
     ) -> Result<(), StoreError> {
         let view = &mut locked.view;
         let mut tx = self.begin_change(author).await?;
@@ -115,7 +121,8 @@ impl Rollouts {
         view.active.write(&mut tx).await?;
         note_adopted(&mut tx, &view.active.network).await?;
         target.write(&mut tx).await?;
-        tx.describe(audit_text(&target, &plan));
+        tx.describe(audit_text(&target, &plan, &course));
+        view.state.archive_rollout();
         view.state.rollout = Some(Rollout {
             target: target.to_proto(),
             phase: Phase::Running,
@@ -125,6 +132,7 @@ impl Rollouts {
             changes: plan.changes,
             may_open: !plan.openings.is_empty(),
             stage: 0,
+            course,
         });
         view.target = Some(target);
         self.commit(tx, view).await?;
@@ -134,48 +142,53 @@ impl Rollouts {
     /// Pauses the open rollout, or resumes it if `pauses` is false. Repeating either changes nothing.
     pub(crate) async fn pause(&self, author: Option<&Author>, pauses: bool) -> Result<(), RolloutError> {
         let mut locked = self.lock().await?;
-        match locked.view.state.open_rollout().map(|rollout| rollout.phase) {
-            Some(Phase::Running) if pauses => {
-                self.enter_phase(&mut locked, author, Phase::Paused, "paused", String::new()).await?;
-            }
-            Some(Phase::Paused) if !pauses => {
-                self.enter_phase(&mut locked, author, Phase::Running, "resumed", String::new()).await?;
-            }
-            Some(Phase::Running | Phase::Paused) => {}
-            _ => return refused("no rollout is running or paused"),
+        let rollout = steerable(&mut locked.view)?;
+        // A rollback that has halted would go on by itself, unless an operator pauses it too.
+        let may_go_on = rollout.phase == Phase::Running || matches!(rollout.course.halt, Some(Halt::Worse(_)));
+        if pauses && may_go_on {
+            rollout.course.halt = None;
+            self.enter_phase(&mut locked, author, Phase::Paused, "paused", String::new()).await?;
+        } else if !pauses && rollout.phase == Phase::Paused {
+            rollout.course.resume();
+            self.enter_phase(&mut locked, author, Phase::Running, "resumed", String::new()).await?;
         }
         Ok(())
     }
 
-    /// Rolls an open rollout back at once. After a finished rollout, it starts an ordinary rollout of the former
-    /// configuration, which a second call would in turn roll back.
-    pub(crate) async fn revert(&self, author: Option<&Author>, may_open: bool) -> Result<(), RolloutError> {
+    /// Lets the open rollout go on at another pace, also if it is paused.
+    pub(crate) async fn steer(&self, author: Option<&Author>, pace: Pace) -> Result<(), RolloutError> {
         self.store.check_pause()?;
+        self.check_racks(&pace).await?;
         let mut locked = self.lock().await?;
-        match locked.view.state.rollout.as_ref().map(|rollout| rollout.phase) {
-            Some(Phase::RollingBack) => Ok(()),
-            Some(Phase::RolledBack) => {
-                refused("the last rollout has gone back already; to undo an earlier one, apply the former files")
-            }
-            Some(Phase::Running | Phase::Paused) => {
-                let reason = "an operator has asked for that".to_owned();
-                self.enter_phase(&mut locked, author, Phase::RollingBack, "rolled back", reason).await?;
-                Ok(self.step(&mut locked).await?)
-            }
-            Some(Phase::Done) | None => {
-                let former = self.former_config(&locked.view).await?;
-                // `start` takes the lock itself.
-                drop(locked);
-                self.start(author, |_active| former, may_open).await
-            }
-        }
+        self.set_pace(&mut locked, author, pace).await
     }
 
-    async fn former_config(&self, view: &FleetView) -> Result<FleetConfig, RolloutError> {
-        let Some(number) = view.state.former else { return refused("there is no former configuration") };
-        let mut tx = self.store.read().await?;
-        let loaded = FleetConfig::read(&mut tx, number, &view.active.network).await?;
-        Ok(loaded.config)
+    pub(super) async fn set_pace(
+        &self,
+        locked: &mut LockedView<'_>,
+        author: Option<&Author>,
+        pace: Pace,
+    ) -> Result<(), RolloutError> {
+        let rollout = steerable(&mut locked.view)?;
+        let mut tx = self.begin_change(author).await?;
+        tx.describe(format!("continued rollout {} {}", rollout.target.number, pace.describe()));
+        rollout.course.resume();
+        rollout.course.pace = pace;
+        rollout.phase = Phase::Running;
+        rollout.reason.clear();
+        self.commit(tx, &locked.view).await?;
+        Ok(self.step(locked).await?)
+    }
+
+    /// Refuses a rack without hosts, whose name is probably mistyped.
+    async fn check_racks(&self, pace: &Pace) -> Result<(), RolloutError> {
+        let Pace::Racks(racks) = pace else { return Ok(()) };
+        let records = self.store.cached().await?.all();
+        let known: HashSet<&String> = records.iter().filter_map(|record| record.host.rack.as_ref()).collect();
+        match racks.iter().find(|rack| !known.contains(rack)) {
+            Some(rack) => refused(format!("no host is in rack `{}`", rack.escape_default())),
+            None => Ok(()),
+        }
     }
 
     /// Makes room for the upload of the build `sha256`, by removing the other builds that no configuration uses.
@@ -187,8 +200,31 @@ impl Rollouts {
     }
 }
 
+fn steerable(view: &mut FleetView) -> Result<&mut Rollout, RolloutError> {
+    match &mut view.state.rollout {
+        Some(rollout) if matches!(rollout.phase, Phase::Running | Phase::Paused) => Ok(rollout),
+        _ => refused("no rollout is running or paused"),
+    }
+}
+
+/// Refuses a plan with a fault, or with openings or losses to which the operator has not agreed.
+pub(super) fn check_consent(plan: &site::RolloutPlan, consent: Consent) -> Result<(), RolloutError> {
+    if !plan.faults.is_empty() {
+        return refused(format!("this cannot be rolled out:\n{}", plan.faults.join("\n")));
+    }
+    if !plan.openings.is_empty() && !consent.to_openings {
+        let openings = plan.openings.join("\n");
+        return refused(format!("this opens ways that are closed; agree with --allow-openings:\n{openings}"));
+    }
+    if !plan.unasked_losses.is_empty() && !consent.to_losses {
+        let losses = plan.unasked_losses.join("\n");
+        return refused(format!("this loses ways that the settings permit; agree with --allow-losses:\n{losses}"));
+    }
+    Ok(())
+}
+
 /// Returns the active configuration as `edit` leaves it, with a new number and the site's default safeguards.
-fn edited_config(view: &FleetView, edit: impl FnOnce(FleetConfig) -> FleetConfig) -> Arc<FleetConfig> {
+pub(super) fn edited_config(view: &FleetView, edit: impl FnOnce(FleetConfig) -> FleetConfig) -> Arc<FleetConfig> {
     let mut config = edit(FleetConfig::clone(&view.active));
     config.number = view.state.next_number();
     config.network = view.state.with_safeguards(config.network);
@@ -196,9 +232,13 @@ fn edited_config(view: &FleetView, edit: impl FnOnce(FleetConfig) -> FleetConfig
 }
 
 /// Describes the start of a rollout for the audit log.
-fn audit_text(target: &FleetConfig, plan: &site::RolloutPlan) -> String {
+fn audit_text(target: &FleetConfig, plan: &site::RolloutPlan, course: &Course) -> String {
     let listed: Vec<&str> = plan.changes.iter().take(MAX_AUDITED_CHANGES).map(String::as_str).collect();
     let changes = listed.join("; ");
     let consent = if plan.openings.is_empty() { "" } else { ", with consent to its openings" };
-    format!("began rollout {} to {} DPUs{consent}: {changes}", target.number, plan.dpus)
+    let losses = if plan.unasked_losses.is_empty() { "" } else { ", with consent to its losses" };
+    let purpose =
+        course.restores.map(|number| format!(", as a rollback to configuration {number}")).unwrap_or_default();
+    let pace = if course.pace == Pace::Growing { String::new() } else { format!(", {}", course.pace.describe()) };
+    format!("began rollout {} to {} DPUs{consent}{losses}{purpose}{pace}: {changes}", target.number, plan.dpus)
 }

@@ -3,10 +3,14 @@
 //! The view is replaced as a whole and read without a lock. A DPU's poll thus never waits for a rollout's step, and
 //! never sees half of a new view.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, atomic::AtomicBool};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, atomic::AtomicBool};
 
 use arc_swap::ArcSwapOption;
-use fleet::{HostRecord, network::SiteNetwork};
+use fleet::{
+    HostRecord,
+    network::{Claim, SiteNetwork},
+};
+use proto::site::ClaimFindings;
 
 use super::{config::FleetConfig, stored::State, watch::Watch};
 use crate::findings::{DatedMark, Reached};
@@ -34,15 +38,15 @@ impl FleetView {
         self.reached(record).is_some()
     }
 
+    /// Returns true if the host has a change that is still being tried, or one that a rollback has yet to take from it.
+    pub(crate) fn is_unproven_on(&self, record: &HostRecord) -> bool {
+        let Some(rollout) = self.state.open_rollout() else { return false };
+        if rollout.course.restores.is_some() { !self.has_reached(record) } else { self.has_reached(record) }
+    }
+
     /// Returns the mark that the open rollout has set on this host, if there is one.
     pub(super) fn reached(&self, record: &HostRecord) -> Option<DatedMark> {
-        let target = self.target.as_ref()?;
-        let finding = Reached::FINDING.of(record)?;
-        let mark = finding.value;
-        if mark.config != target.number {
-            return None;
-        }
-        Some(DatedMark { mark, at: finding.at })
+        Reached::of_config(record, self.target.as_ref()?.number)
     }
 }
 
@@ -56,6 +60,12 @@ pub(crate) struct Fleet {
     /// The outcome of the last commit is unknown, so the database may be ahead of `view`.
     pub(super) is_last_commit_uncertain: AtomicBool,
     watch: Mutex<Watch>,
+    /// What the controller's settings claim. It is set when the controller starts.
+    pub(super) configured_claims: OnceLock<Vec<Claim>>,
+    /// The findings of the last check of the claims, or `None` before the first.
+    pub(crate) claim_findings: ArcSwapOption<ClaimFindings>,
+    /// This wakes the driver `claims`.
+    pub(crate) new_claims: tokio::sync::Notify,
 }
 
 impl Fleet {

@@ -10,7 +10,10 @@
 
 use std::sync::{Arc, atomic::Ordering};
 
-use fleet::{RolloutSettings, network::SiteNetwork};
+use fleet::{
+    RolloutSettings,
+    network::{SiteNetwork, SiteServers},
+};
 use store::{Author, DirtyHosts, Store, StoreError};
 use tokio::sync::MutexGuard;
 
@@ -58,8 +61,8 @@ pub(super) struct LockedView<'a> {
 /// The state as it was read from the database.
 pub(super) struct LoadedView {
     pub(super) view: FleetView,
-    /// The active network settings, with their password, are exactly those that were stored.
-    pub(super) is_active_intact: bool,
+    /// The active network settings had this digest when they were stored. They have another if their password is lost.
+    pub(super) stored_digest: String,
 }
 
 impl Rollouts {
@@ -87,6 +90,12 @@ impl Rollouts {
     #[must_use]
     pub fn network(&self) -> Option<Arc<SiteNetwork>> {
         self.fleet.network()
+    }
+
+    /// Returns the servers of the active configuration.
+    #[must_use]
+    pub fn servers(&self) -> Arc<SiteServers> {
+        self.fleet.view().map(|view| Arc::clone(&view.active.servers)).unwrap_or_default()
     }
 
     /// Returns the phase of the current or last rollout, in the words of [`proto::site::Rollout`].
@@ -124,7 +133,7 @@ impl Rollouts {
             target = Some(Arc::new(loaded.config));
         }
         let view = FleetView { state, active: Arc::new(active.config), target };
-        Ok(Some(LoadedView { view, is_active_intact: active.is_intact }))
+        Ok(Some(LoadedView { view, stored_digest: active.stored_digest }))
     }
 
     /// Begins a write transaction. Its commit records an audit event only if there is an author.

@@ -5,20 +5,28 @@
 //! not reveal it. It goes into the login file, under the digest of the complete settings. Reading puts it back, and
 //! checks the result against that digest.
 
-use std::sync::Arc;
+use std::{collections::BTreeSet, sync::Arc};
 
-use fleet::network::SiteNetwork;
+use fleet::network::{SiteNetwork, SiteServers};
+use ipnet::IpNet;
 use proto::{forge, site};
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use store::{StoreError, Tx};
 use types::Timestamp;
 
-use super::config::{AgentBuild, FleetConfig};
+use super::{
+    config::{AgentBuild, FleetConfig},
+    course::{Course, Halt},
+};
 use crate::network::digest_of;
 
 const STATE_NOTE: &str = "fleet state";
 /// The name of a configuration's note is this prefix and the configuration's number.
 const CONFIG_NOTE_PREFIX: &str = "fleet config ";
+/// This many configurations that were active are kept besides the active and the former one.
+const MAX_OLDER: usize = 8;
+/// This many targets that were rolled back are kept besides that of the last rollout.
+const MAX_ROLLED_BACK: usize = 3;
 
 /// The phase of a rollout.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -57,7 +65,7 @@ impl Phase {
 pub(crate) struct Rollout {
     pub(crate) target: site::FleetConfig,
     pub(crate) phase: Phase,
-    /// The reason tells operators why the rollout went back or had no stage. It is empty otherwise.
+    /// The reason tells operators why the rollout went back, waits or had no stage. It is empty otherwise.
     pub(crate) reason: String,
     pub(crate) author: String,
     pub(crate) began_at: Timestamp,
@@ -66,6 +74,8 @@ pub(crate) struct Rollout {
     pub(crate) may_open: bool,
     /// This stage was the last to begin. The number is 0 before the first stage.
     pub(crate) stage: u32,
+    #[serde(default)]
+    pub(crate) course: Course,
 }
 
 /// The numbers of a site's configurations, and its current or last rollout.
@@ -74,6 +84,8 @@ pub(crate) struct Rollout {
 pub(crate) struct State {
     /// The site was new when this state was first stored, so its safeguards are on unless the site file says otherwise.
     pub(crate) is_new_site: bool,
+    /// The site was created by a release that has walls, so it gets them unasked unless the site file says otherwise.
+    pub(crate) has_automatic_walls: bool,
     /// The site file's settings had this digest when a start last acted on them.
     pub(crate) file_digest: String,
     pub(crate) active: u32,
@@ -81,6 +93,10 @@ pub(crate) struct State {
     pub(crate) former: Option<u32>,
     /// A rollout stays here after its end, until the next one replaces it.
     pub(crate) rollout: Option<Rollout>,
+    /// These configurations were active before `former`, the newest first.
+    pub(crate) older: Vec<u32>,
+    /// These rollouts came before `rollout`, the newest first.
+    pub(crate) past: Vec<Rollout>,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -89,8 +105,15 @@ struct StoredConfig {
     network: SiteNetwork,
     /// The digest covers the settings with the password.
     digest: String,
+    #[serde(default)]
+    walls: Vec<IpNet>,
+    #[serde(default)]
+    servers: SiteServers,
     templates: forge::TemplateSet,
     agent: Option<AgentBuild>,
+    /// A configuration of 0.4.0 lacks this, so DPUs take its templates as they did then.
+    #[serde(default)]
+    refuses_losses: bool,
 }
 
 impl State {
@@ -101,6 +124,48 @@ impl State {
     /// Returns the rollout, unless it has ended.
     pub(crate) fn open_rollout(&self) -> Option<&Rollout> {
         self.rollout.as_ref().filter(|rollout| rollout.phase.is_open())
+    }
+
+    /// Notes why the rollout has paused itself. `None` means that it runs, or that an operator has paused it.
+    pub(super) fn set_halt(&mut self, halt: Option<Halt>) {
+        if let Some(rollout) = &mut self.rollout {
+            rollout.course.halt = halt;
+        }
+    }
+
+    /// Makes a configuration the active one, and forgets the oldest if too many are kept.
+    pub(super) fn activate(&mut self, number: u32) {
+        if let Some(former) = self.former.replace(self.active) {
+            self.older.insert(0, former);
+            self.older.truncate(MAX_OLDER);
+        }
+        self.active = number;
+        let oldest = self.older.last().copied().unwrap_or_default();
+        self.past.retain(|rollout| rollout.target.number >= oldest);
+    }
+
+    /// Moves the last rollout, which must have ended, into the past. Failed attempts push out no way back.
+    pub(super) fn archive_rollout(&mut self) {
+        let Some(rollout) = self.rollout.take() else { return };
+        self.past.insert(0, rollout);
+        let mut rolled_back = self.past.iter().enumerate().filter(|(_, past)| past.phase == Phase::RolledBack);
+        if let Some((surplus, _)) = rolled_back.nth(MAX_ROLLED_BACK) {
+            self.past.remove(surplus);
+        }
+    }
+
+    /// Returns the rollout that had this configuration as its target, if it is remembered.
+    pub(super) fn rollout_of(&self, number: u32) -> Option<&Rollout> {
+        self.rollout.iter().chain(&self.past).find(|rollout| rollout.target.number == number)
+    }
+
+    /// Returns the numbers of the configurations to keep.
+    pub(super) fn kept_numbers(&self) -> BTreeSet<u32> {
+        let mut numbers = BTreeSet::from([self.active]);
+        numbers.extend(self.former);
+        numbers.extend(&self.older);
+        numbers.extend(self.rollout.iter().chain(&self.past).map(|rollout| rollout.target.number));
+        numbers
     }
 
     /// Returns a number that no configuration has had, not even a target that was rolled back.
@@ -122,12 +187,10 @@ impl State {
         network
     }
 
-    /// Removes all configurations except the active one, the former one and an open rollout's target. Passwords and
-    /// builds that none of these uses are removed too, except the build with the digest `spared_build`.
+    /// Removes all configurations except those of [`Self::kept_numbers`]. Passwords and builds that none of these uses
+    /// are removed too, except the build with the digest `spared_build`.
     pub(super) async fn remove_unused(&self, tx: &mut Tx, spared_build: &str) -> Result<(), StoreError> {
-        let mut numbers = vec![self.active];
-        numbers.extend(self.former);
-        numbers.extend(self.open_rollout().map(|rollout| rollout.target.number));
+        let numbers = self.kept_numbers();
         let mut kept = Vec::new();
         for number in &numbers {
             if let Some(config) = read_note::<StoredConfig>(tx, &config_note(*number)).await? {
@@ -154,6 +217,7 @@ pub(super) struct LoadedConfig {
     pub(super) config: FleetConfig,
     /// The network settings, with their password, match the stored digest.
     pub(super) is_intact: bool,
+    pub(super) stored_digest: String,
 }
 
 impl FleetConfig {
@@ -167,7 +231,15 @@ impl FleetConfig {
             tx.put_leaf_password(&digest, &password);
         }
         let templates = self.templates().cloned().unwrap_or_default();
-        let stored = StoredConfig { network, digest, templates, agent: self.agent.clone() };
+        let stored = StoredConfig {
+            network,
+            digest,
+            walls: self.walls.clone(),
+            templates,
+            servers: SiteServers::clone(&self.servers),
+            agent: self.agent.clone(),
+            refuses_losses: !self.allows_losses,
+        };
         write_note(tx, &config_note(self.number), &stored).await
     }
 
@@ -186,7 +258,10 @@ impl FleetConfig {
         let mut config = Self::first(Arc::new(network)).with_templates(stored.templates);
         config.number = number;
         config.agent = stored.agent;
-        Ok(LoadedConfig { config, is_intact })
+        config.servers = Arc::new(stored.servers);
+        config.walls = stored.walls;
+        config.allows_losses = !stored.refuses_losses;
+        Ok(LoadedConfig { config, is_intact, stored_digest: stored.digest })
     }
 }
 

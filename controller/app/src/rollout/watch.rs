@@ -15,6 +15,7 @@
 
 use std::{
     collections::{BTreeSet, HashMap},
+    net::IpAddr,
     time::Duration,
 };
 
@@ -29,7 +30,7 @@ use crate::findings::DatedMark;
 /// A longer gap between two rounds counts as an outage of the controller, during which DPUs could not report.
 const MAX_GAP: Duration = Duration::from_secs(15);
 /// Each list of a tally names at most this many DPUs.
-const MAX_REASONS: usize = 10;
+pub(super) const MAX_REASONS: usize = 10;
 
 /// What a DPU's last report says about the target. Each text is a reason for operators that names the DPU.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -105,13 +106,39 @@ pub(super) fn judge_dpu(
             None => DpuCondition::Doubtful(format!("{name} has not confirmed it")),
         };
     }
+    if let Some(running) = &software
+        && !running.controller_error.is_empty()
+        && target.servers.controllers != active.servers.controllers
+    {
+        return DpuCondition::Failed(format!("{name} {}", running.controller_error));
+    }
     if let Some(part) = software.and_then(|running| target.missing_software(&running)) {
         return DpuCondition::Doubtful(format!("{name} does not run its {part}"));
+    }
+    if let Some(line) = alert_about_new_route_server(record, dpu, active, target) {
+        return DpuCondition::Doubtful(line);
     }
     match blocking_alerts(record, dpu, rules).difference(&reached.mark.alerts).next() {
         Some(new_alert) => DpuCondition::Doubtful(new_alert.clone()),
         None => DpuCondition::Good,
     }
+}
+
+/// The loss of one of several route servers is only a notice. But one that the target adds may be mistyped.
+fn alert_about_new_route_server(
+    record: &HostRecord,
+    dpu: &Dpu,
+    active: &FleetConfig,
+    target: &FleetConfig,
+) -> Option<String> {
+    let sources = record.health.get(&dpu.id).into_iter().flatten();
+    for alert in sources.flat_map(|source| &source.report.alerts) {
+        let Some(Ok(server)) = alert.target.as_deref().map(str::parse::<IpAddr>) else { continue };
+        if target.network.route_servers.contains(&server) && !active.network.route_servers.contains(&server) {
+            return Some(format!("{} has {} {server}", dpu.name, alert.id));
+        }
+    }
+    None
 }
 
 /// One DPU, as a round finds it.
@@ -162,7 +189,7 @@ impl DpuHistory {
 pub(super) struct Tally {
     watched: usize,
     pub(super) good: usize,
-    worse: usize,
+    pub(super) worse: usize,
     /// This many DPUs of the current stage have neither soaked nor got worse.
     undecided: usize,
     /// These reasons name the first DPUs that are doubtful but not yet worse.
@@ -221,10 +248,15 @@ pub(super) struct Watch {
     began_at: Timestamp,
     last_round_at: Timestamp,
     histories: HashMap<MachineId, DpuHistory>,
-    pub(super) tally: Tally,
+    tally: Tally,
 }
 
 impl Watch {
+    /// Returns the tally of the last round, or an empty one if that round was for another target.
+    pub(super) fn tally_of(&self, target_number: u32) -> Tally {
+        if self.target_number == target_number { self.tally.clone() } else { Tally::default() }
+    }
+
     /// Counts all watched DPUs anew. The clocks restart for a new target, after a gap, or if time has gone back.
     pub(super) fn record_round(
         &mut self,

@@ -62,6 +62,7 @@ impl Keys {
         keys.set("safeguards.require_dpu_policy", safeguards.require_dpu_policy);
         keys.set("safeguards.password_on_all_dpus", safeguards.password_on_all_dpus);
         keys.set("safeguards.max_group_rules", safeguards.max_group_rules);
+        keys.set("safeguards.automatic_walls", safeguards.automatic_walls);
         keys.set("safeguards.max_host_routes", safeguards.max_host_routes);
         if let Some(routed) = &site.routed {
             keys.set("fnn.asn_pool", range(&routed.asns));
@@ -98,6 +99,20 @@ fn rule_text(rule: &SecurityRule) -> String {
     let (from, to) = (end(rule.source, rule.source_ports), end(rule.destination, rule.destination_ports));
     let what = format!("{:?} {:?} {:?}", rule.action, rule.direction, rule.protocol).to_lowercase();
     format!("`{}` ({what} from {from} to {to}, priority {})", rule.id, rule.priority)
+}
+
+/// Returns one line for each value that is set, and for each entry of a list. A password is not shown.
+#[must_use]
+pub fn listed_settings(site: &SiteNetwork) -> Vec<String> {
+    let mut keys = Keys::of(site);
+    if site.leaf_password().is_some() {
+        keys.set("fnn.leaf_session_password", ["(not shown)"]);
+    }
+    let mut lines = Vec::new();
+    for (key, values) in keys.0 {
+        lines.extend(values.iter().map(|value| format!("network.{key}: {value}")));
+    }
+    lines
 }
 
 /// One line for each key that differs. A password is not shown.

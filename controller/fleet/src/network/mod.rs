@@ -5,9 +5,13 @@ mod admission;
 mod boot_access;
 mod changed_settings;
 mod changed_ways;
+mod claim;
+mod claims;
 mod convergence;
 mod desired;
+mod exposure;
 mod extension_services;
+mod holders;
 mod intercept;
 mod link;
 mod older_agents;
@@ -18,30 +22,38 @@ mod reach;
 mod safeguards;
 mod security_rules;
 mod settings;
+mod site_servers;
 mod size;
 mod unworkable;
 mod walls;
 
 pub use admission::{
     DesiredInterface, InterfaceFault, desired_interfaces, missing_functions, requested_addresses, requested_prefixes,
+    shared_vnis,
 };
 pub use boot_access::{boot_rules, relay_boots};
-pub use changed_settings::changed_settings;
+pub use changed_settings::{changed_settings, listed_settings};
 pub use changed_ways::{ChangedWays, changed_ways};
+pub use claim::{Claim, Holder, Resource};
+pub use claims::{Claims, Overlap};
 pub use convergence::{
     NetworkVersions, Unconfirmed, is_being_handed_over, runs_instance, runs_instance_network, runs_its_part,
     settles_for_tenant, unconfirmed_network, unconverged,
 };
 pub use desired::{DesiredInput, desired_config, tenant_fqdn};
+pub use exposure::{Exposure, Remedy, walls_for};
 pub use extension_services::{DesiredService, desired_services};
+pub use holders::bmc_claims;
 pub use intercept::TrafficIntercept;
 pub use link::{Attachment, changing_links, generated_links, host_sides};
 pub use older_agents::close_walls_by_overrides;
 pub use pool_use::{PoolUse, capacities, pool_uses};
+pub use port_group::admits_site_image;
 pub use prefixes::{Usable, after, gateway_of, is_host_address, overlap};
 pub use reach::{BGP, Destination, HostPort, Layer, Verdict, reach, reach_back};
 pub use safeguards::Safeguards;
 pub use security_rules::{parse_rule, parse_rules};
 pub use settings::{AdminSegment, EXPOSED, Isolation, RouteTarget, RoutedVpcs, RoutingProfile, SiteNetwork};
+pub use site_servers::SiteServers;
 pub use size::{Excess, NetworkSizes};
 pub use walls::address_in;

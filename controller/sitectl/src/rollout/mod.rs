@@ -1,23 +1,18 @@
 //! `sitectl rollout`: network settings, templates and the agent, for all DPUs in stages.
 
+mod configs;
+mod rollback;
+mod status;
 mod wanted;
-
-use std::time::{Duration, SystemTime};
 
 use app::rollout::plan_lines;
 use proto::site::{
-    FleetConfig, GetRolloutRequest, PauseRolloutRequest, ResumeRolloutRequest, RevertRolloutRequest, Rollout,
-    RolloutRequest,
+    GetFleetConfigRequest, GetRolloutRequest, ListFleetConfigsRequest, PauseRolloutRequest, ResumeRolloutRequest,
+    RolloutRequest, SteerRolloutRequest,
 };
-use types::one_line;
 
-use self::wanted::WantedArgs;
-use crate::{
-    connect::Controller,
-    failure::Failure,
-    output::{Format, ago, fields},
-    terminal,
-};
+use self::{rollback::RollbackArgs, status::Goal, wanted::WantedArgs};
+use crate::{connect::Controller, failure::Failure, output::Format, terminal};
 
 #[derive(clap::Subcommand)]
 pub(crate) enum RolloutCommand {
@@ -31,22 +26,51 @@ pub(crate) enum RolloutCommand {
         wanted: WantedArgs,
         #[command(flatten)]
         how: HowArgs,
+        #[command(flatten)]
+        pace: PaceArgs,
         /// Does not ask on a terminal
         #[arg(long)]
         yes: bool,
     },
     /// Shows the active configuration, and how far the current or last rollout has come
     Status {
-        /// Waits until the rollout is over, and fails if it has gone back
+        /// Waits until the rollout is over, and fails if it has gone back or a DPU does not confirm it
         #[arg(long)]
         wait: bool,
     },
     /// Begins no further stage; the rollout still goes back if DPUs get worse
     Pause,
-    /// Lets a paused rollout go on
-    Resume,
-    /// Takes a rollout back at once; after one that is done, rolls the former configuration out in stages
-    Rollback(HowArgs),
+    /// Lets a paused rollout go on, or changes the stages of an open one
+    Resume(PaceArgs),
+    /// Shows the plan, and takes an open rollout back at once or rolls an earlier configuration out
+    #[command(after_help = "Example:\n  sitectl rollout rollback --to 3 --at-once --wait")]
+    Rollback(RollbackArgs),
+    /// Lists the stored configurations, the newest first
+    List,
+    /// Prints a stored configuration without its password
+    Show {
+        /// Its number in `rollout list`
+        number: u32,
+        /// Prints the text of this template instead, such as nvue/etv.nv.j2
+        #[arg(long, value_name = "NAME")]
+        template: Option<String>,
+    },
+}
+
+#[derive(clap::Args)]
+pub(crate) struct PaceArgs {
+    /// Makes each of these racks a stage, in this order, and then pauses if other hosts are left
+    #[arg(long = "rack", value_name = "RACK", value_delimiter = ',')]
+    racks: Vec<String>,
+    /// For a repair: gives it to all DPUs at once, and does not go back by itself
+    #[arg(long, conflicts_with = "racks")]
+    at_once: bool,
+}
+
+impl PaceArgs {
+    fn is_set(&self) -> bool {
+        self.at_once || !self.racks.is_empty()
+    }
 }
 
 #[derive(clap::Args)]
@@ -54,7 +78,10 @@ pub(crate) struct HowArgs {
     /// Agrees that tenants gain a way to each other or to the site
     #[arg(long)]
     allow_openings: bool,
-    /// Waits until the rollout is over, and fails if it has gone back by itself
+    /// Agrees that tenants lose ways that the settings permit
+    #[arg(long)]
+    allow_losses: bool,
+    /// Waits until the rollout is over, and fails if it has gone back or a DPU does not confirm it
     #[arg(long)]
     wait: bool,
 }
@@ -71,7 +98,11 @@ pub(crate) async fn run(
             let text = format.answer(&plan, |plan| plan_lines(plan).join("\n"))?;
             return if plan.faults.is_empty() { Ok(text) } else { Err(Failure::Found(text)) };
         }
-        RolloutCommand::Apply { wanted, how, yes } => {
+        RolloutCommand::Apply { wanted, how, pace, yes } => {
+            if pace.is_set() {
+                // A controller of 0.4.0 would ignore the pace, but refuses this call.
+                controller.site.list_fleet_configs(ListFleetConfigsRequest {}).await.map_err(&failure)?;
+            }
             let wanted = wanted.read()?;
             let plan = controller.site.plan_rollout(wanted.request.clone()).await.map_err(&failure)?.into_inner();
             plan_lines(&plan).iter().for_each(|line| terminal::warn(line));
@@ -83,69 +114,49 @@ pub(crate) async fn run(
                     "this opens ways that are closed; agree with --allow-openings".to_owned(),
                 ));
             }
+            if !plan.unasked_losses.is_empty() && !how.allow_losses {
+                return Err(Failure::Refused(
+                    "this loses ways that the settings permit; agree with --allow-losses".to_owned(),
+                ));
+            }
             if !plan.changes.is_empty() && !yes && terminal::is_interactive() {
-                terminal::confirm("This is rolled out in stages", "apply")?;
+                let warning = if pace.at_once { "All DPUs get this at once" } else { "This is rolled out in stages" };
+                terminal::confirm(warning, "apply")?;
             }
             for part in wanted.build_parts() {
                 controller.site.upload_agent_build(part).await.map_err(&failure)?;
             }
-            let request = RolloutRequest { allow_openings: how.allow_openings, ..wanted.request };
+            let request = RolloutRequest {
+                allow_openings: how.allow_openings,
+                allow_losses: how.allow_losses,
+                racks: pace.racks,
+                at_once: pace.at_once,
+                ..wanted.request
+            };
             (controller.site.start_rollout(request).await, how.wait && !plan.changes.is_empty())
         }
         RolloutCommand::Status { wait } => (controller.site.get_rollout(GetRolloutRequest {}).await, wait),
         RolloutCommand::Pause => (controller.site.pause_rollout(PauseRolloutRequest {}).await, false),
-        RolloutCommand::Resume => (controller.site.resume_rollout(ResumeRolloutRequest {}).await, false),
-        RolloutCommand::Rollback(HowArgs { allow_openings, wait }) => {
-            let status = controller.site.revert_rollout(RevertRolloutRequest { allow_openings }).await;
-            let has_begun = status.as_ref().is_ok_and(|status| status.get_ref().state == "running");
-            (status, wait && has_begun)
+        RolloutCommand::Resume(pace) if pace.is_set() => {
+            let request = SteerRolloutRequest { racks: pace.racks, at_once: pace.at_once };
+            (controller.site.steer_rollout(request).await, false)
+        }
+        RolloutCommand::Resume(_) => (controller.site.resume_rollout(ResumeRolloutRequest {}).await, false),
+        RolloutCommand::Rollback(args) => return rollback::run(args, controller, format).await,
+        RolloutCommand::List => {
+            let list = controller.site.list_fleet_configs(ListFleetConfigsRequest {}).await.map_err(failure)?;
+            return format.answer(list.get_ref(), configs::list);
+        }
+        RolloutCommand::Show { number, template } => {
+            let request = GetFleetConfigRequest { number, template: template.clone().unwrap_or_default() };
+            let detail = controller.site.get_fleet_config(request).await.map_err(failure)?.into_inner();
+            return format.answer(&detail, |detail| match template {
+                Some(_) => detail.template_text.strip_suffix('\n').unwrap_or(&detail.template_text).to_owned(),
+                None => configs::show(detail),
+            });
         }
     };
-    let mut status = status.map_err(&failure)?.into_inner();
-    if waits {
-        status = until_over(&mut controller, status).await?;
-    }
-    let text = format.answer(&status, overview)?;
-    if waits && status.state == "rolled_back" { Err(Failure::Found(text)) } else { Ok(text) }
-}
-
-/// Follows a rollout, also through a restart of the controller.
-async fn until_over(controller: &mut Controller, mut status: Rollout) -> Result<Rollout, Failure> {
-    let mut shown = String::new();
-    while !["", "done", "rolled_back"].contains(&status.state.as_str()) {
-        let news = progress(&status);
-        if std::mem::replace(&mut shown, news.clone()) != news {
-            terminal::warn(&news);
-        }
-        tokio::time::sleep(Duration::from_millis(500)).await;
-        match controller.site.get_rollout(GetRolloutRequest {}).await {
-            Ok(next) => status = next.into_inner(),
-            Err(error) if matches!(error.code(), tonic::Code::Unavailable | tonic::Code::Unknown) => (),
-            Err(error) => return Err(controller.failure()(error)),
-        }
-    }
-    Ok(status)
-}
-
-fn progress(status: &Rollout) -> String {
-    let Rollout { state, stage, reached_dpus, dpus, .. } = status;
-    format!("{} in stage {stage}, on {reached_dpus} of {dpus} DPUs", state.replace('_', " "))
-}
-
-fn overview(status: &Rollout) -> String {
-    let config = |config: &FleetConfig| {
-        let or = |digest: &str, none: &str| if digest.is_empty() { none.to_owned() } else { format!("{digest:.12}") };
-        let (agent, templates) = (or(&config.agent_sha256, "as installed"), or(&config.templates_sha256, "built in"));
-        format!("configuration {}: agent {agent}, templates {templates}", config.number)
-    };
-    let mut lines = vec![("active", status.active.as_ref().map_or_else(|| "no network settings".to_owned(), config))];
-    if let Some(target) = &status.target {
-        lines.extend([("rollout", config(target)), ("state", progress(status))]);
-        lines.extend((!status.reason.is_empty()).then(|| ("because", status.reason.clone())));
-        lines.push(("begun", format!("{} by {}", ago(&status.began_at, SystemTime::now()), status.author)));
-    }
-    for (name, list) in [("change", &status.changes), ("waits for", &status.waiting), ("worse", &status.worse)] {
-        lines.extend(list.iter().map(|line| (name, line.clone())));
-    }
-    fields(&Vec::from_iter(lines.into_iter().map(|(name, text)| (name, one_line(&text)))))
+    let status = status.map_err(&failure)?.into_inner();
+    let goal = if waits { Some(Goal::Done) } else { None };
+    status::answer(&mut controller, status, goal, format).await
 }

@@ -32,6 +32,9 @@ pub(crate) struct WantedArgs {
     /// Goes back to the agent that is installed on each DPU
     #[arg(long, conflicts_with = "agent")]
     installed_agent: bool,
+    /// Closes the site's own machines to tenants, and drops the walls that no machine needs
+    #[arg(long)]
+    walls: bool,
 }
 
 /// A request, with the program that it names.
@@ -52,8 +55,9 @@ impl WantedArgs {
                 .map(templates)
                 .transpose()?
                 .or(self.built_in_templates.then(TemplateSet::default)),
+            renew_walls: self.walls,
             agent_sha256: sha256.or(self.installed_agent.then(String::new)),
-            allow_openings: false,
+            ..RolloutRequest::default()
         };
         Ok(Wanted { request, program: program.unwrap_or_default() })
     }
@@ -98,12 +102,14 @@ fn templates(dir: &Path) -> Result<TemplateSet, Failure> {
 /// The site file without its hosts and their passwords, if `network` can be cut out by its lines.
 fn network(path: &Path) -> Result<String, Failure> {
     let text = types::read_document(path, 64 << 20).map_err(|error| unreadable(path, error))?;
-    let read = |text: &str| SiteFile::parse_network(&path.display().to_string(), text);
+    let read = |text: &str| SiteFile::parse_network_and_servers(&path.display().to_string(), text);
     let whole = read(&text).map_err(|error| Failure::Usage(error.to_string()))?;
-    let whole = whole.ok_or_else(|| Failure::Usage(format!("{} has no `network`", path.display())))?;
+    if let (None, _) = whole {
+        return Err(Failure::Usage(format!("{} has no `network`", path.display())));
+    }
     let mut lines = text.split_inclusive('\n').skip_while(|line| !line.starts_with("network"));
     let first = lines.next().unwrap_or_default();
     let part: String =
         [first].into_iter().chain(lines.take_while(|line| !line.starts_with(char::is_alphabetic))).collect();
-    Ok(if read(&part).is_ok_and(|cut| cut == Some(whole)) { part } else { text })
+    Ok(if read(&part).is_ok_and(|cut| cut == whole) { part } else { text })
 }

@@ -46,6 +46,7 @@ pub(super) fn host(record: &HostRecord, purposes: &Purposes) -> site::HostSummar
         dpus: u32::try_from(record.dpus.len()).unwrap_or(u32::MAX),
         dpus_ready: u32::try_from(ready).unwrap_or(u32::MAX),
         quarantined: record.host.quarantine.is_some(),
+        quarantine_leaves_open: app::infiniband::quarantine_leaves_open(record),
         quarantine_waits_for: app::fabric::quarantine_wait(record),
         instance_type: record.host.instance_type.clone().unwrap_or_default(),
         rack: record.host.rack.clone().unwrap_or_default(),
@@ -78,6 +79,7 @@ pub(super) fn dpu(ops: &app::ops::Operations, record: &HostRecord, dpu: &Dpu) ->
         network_config_error: seen.and_then(|seen| seen.network_error.clone()).unwrap_or_default(),
         healthy: is_dpu_healthy(record, dpu),
         fleet_config: ops.fleet_config_of(record),
+        running_fleet_config: ops.running_fleet_config_of(record, dpu),
         software: seen.and_then(|seen| seen.details.software.as_deref().cloned()),
         alerts: machine_alerts(record, &dpu.id, &dpu.name),
     }

@@ -1,5 +1,6 @@
 //! The fleet configuration, and how far its rollout has come.
 
+use app::rollout::dpus_on_target;
 use maud::{Markup, html};
 use proto::site::{FleetConfig, GetRolloutRequest, Rollout, site_server::Site as _};
 use tonic::Status;
@@ -40,7 +41,8 @@ impl View for Rollout {
         };
         let target = self.target.as_ref().filter(|target| Some(*target) != self.active.as_ref());
         let configs = self.active.iter().map(|one| ("active", one)).chain(target.map(|one| ("target", one)));
-        let tone = if self.state.starts_with("roll") { "bad" } else { "good" };
+        let tone = if self.state.starts_with("roll") || self.overdue_dpus > 0 { "bad" } else { "good" };
+        let on_target = dpus_on_target(self);
         let (is_running, is_paused) = (self.state == "running", self.state == "paused");
         let list = |title: &str, lines: &[String]| {
             html! {
@@ -57,20 +59,25 @@ impl View for Rollout {
                     p { "The site has had no rollout." }
                 } @else {
                     p {
-                        (badge(tone, &self.state.replace('_', " "))) " Stage " (self.stage) ", " (self.reached_dpus) " of "
+                        (badge(tone, &self.state.replace('_', " "))) " Stage " (self.stage) ", " (on_target) " of "
                         (self.dpus) " DPUs. Begun by " (self.author) " " (ago(&self.began_at, now)) "."
                     }
-                    (bar(tone, self.reached_dpus.into(), self.dpus.into(), None))
+                    (bar(tone, on_target.into(), self.dpus.into(), None))
+                    @if let Some(number) = self.restores { p { "This is a rollback to configuration " (number) "." } }
                     @if !self.reason.is_empty() { p { "Because " (clipped(&self.reason, 600)) } }
                 }
                 @if is_running { (Command::new("rollout pause").html("Begin no further stage")) }
                 @if is_paused { (Command::new("rollout resume").html("Go on")) }
-                @if is_running || is_paused || self.state == "done" { (Command::new("rollout rollback").html("Go back")) }
+                @if self.restores.is_none() && (is_running || is_paused || self.state == "done") {
+                    (Command::new("rollout rollback").html("Go back"))
+                }
+                (Command::new("rollout list").html("List the configurations"))
                 @if !is_running && !is_paused {
                     (Command::new("rollout plan").option("site-file", "site.yaml").html("See what an edit would change"))
                 }
             }
             (list("Worse", &self.worse))
+            (list("Not confirmed", &self.unconfirmed))
             (list("Waiting for", &self.waiting))
             (list("Changes", &self.changes))
         }

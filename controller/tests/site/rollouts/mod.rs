@@ -1,8 +1,14 @@
 //! Rollouts of what all DPUs share: their plans, stages, and what a start makes of the site file.
 
 mod builds;
+mod claims;
+mod confirmations;
+mod losses;
+mod paces;
 mod plans;
+mod rollbacks;
 mod safeguards;
+mod servers;
 mod stages;
 mod starts;
 mod unreadable;
@@ -15,7 +21,9 @@ use fleet::RolloutSettings;
 use proto::site::{self, site_server::Site as _};
 use tonic::{Request, Status};
 
-use crate::support::{Database, TENANT, TestSite, dpu, host, new_hosts, rule_settings, shipped_pack, site_text};
+use crate::support::{
+    Database, TENANT, TestSite, acknowledgement, dpu, host, new_hosts, rule_settings, shipped_pack, site_text,
+};
 
 /// An edit of the site file that changes every DPU and no way.
 const LINKS: (&str, &str) = ("domain: site.example", "domain: site.example\n  min_dpu_functioning_links: 1");
@@ -81,7 +89,8 @@ impl Rolling {
         (settings.soak_secs, settings.patience_secs) = (0.0, patience_secs);
         let rules = Arc::new(rules::load_pack(&shipped_pack()).unwrap());
         let app = Site::resume(store, Some(Arc::clone(&network)), rule_settings(), rules).with_rollouts(settings, None);
-        let started = app.rollouts().start_with(&network).await.unwrap();
+        let (_, servers) = SiteFile::parse_network_and_servers("site.yaml", file).unwrap();
+        let started = app.rollouts().start_with_servers(&network, &servers).await.unwrap();
         (Self { site: TestSite::of(&app), operators: SiteService::of(&app), app, hosts, database }, started)
     }
 
@@ -99,6 +108,25 @@ impl Rolling {
 
     async fn apply(&self, request: site::RolloutRequest) -> Result<site::Rollout, Status> {
         Ok(self.operators.start_rollout(Request::new(request)).await?.into_inner())
+    }
+
+    /// Gives all DPUs an edit at once, which they confirm.
+    async fn apply_at_once(&self, edit: (&str, &str)) {
+        let status = self.apply(site::RolloutRequest { at_once: true, ..request(edit) }).await.unwrap();
+        assert_eq!(status.state, "done");
+        self.acknowledge_fleet().await;
+    }
+
+    async fn roll_back(&self, to: Option<u32>, at_once: bool) -> Result<site::Rollout, Status> {
+        let request = site::RevertRolloutRequest { to, at_once, allow_openings: false };
+        Ok(self.operators.revert_rollout(Request::new(request)).await?.into_inner())
+    }
+
+    /// Returns the report of a DPU that keeps what it is told now, and fails to apply anything later.
+    async fn failure_of(&self, dpu: &proto::MachineId) -> proto::forge::DpuNetworkStatus {
+        let mut report = acknowledgement(dpu, &self.config(dpu).await.unwrap());
+        report.network_config_error = Some("no session".into());
+        report
     }
 
     async fn status(&self) -> site::Rollout {

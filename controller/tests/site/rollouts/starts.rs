@@ -36,6 +36,20 @@ async fn an_edit_that_opens_tenants_leaves_the_former_settings() {
 }
 
 #[tokio::test]
+async fn a_lost_password_lets_nothing_else_of_the_file_past_the_plan() {
+    let site = Rolling::start(3).await;
+    site.apply_at_once(LINKS).await;
+    site.apply(super::request(("asn: 65001", "asn: 65002"))).await.unwrap();
+    site.write(async |tx| tx.keep_leaf_passwords(&[])).await;
+
+    let (site, started) = site.restart(&edited(TYPO).replace("canary-Zq7-leaf", "canary-Zq7-new")).await;
+    assert!(matches!(&started, Started::Kept(why, _) if why.contains("--allow-openings")), "{started:?}");
+    assert_eq!(site.app.rollouts().network().unwrap().leaf_password(), Some("canary-Zq7-new"));
+    assert_eq!(site.reached().await, [1, 2, 3], "the finished rollout stays, and the open one has ended");
+    assert_eq!(site.status().await.active.unwrap().number, 4);
+}
+
+#[tokio::test]
 async fn check_config_prints_the_plan_and_changes_nothing() {
     let dir = tempfile::tempdir().unwrap();
     let daemon = start(dir.path(), config(dir.path(), "")).await;

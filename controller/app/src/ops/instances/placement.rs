@@ -3,9 +3,10 @@
 use std::{
     cmp::Reverse,
     collections::{BTreeMap, BTreeSet, VecDeque},
+    sync::Arc,
 };
 
-use fleet::{HostRecord, hardware::HardwareSummary};
+use fleet::{HostRecord, SiteCache, hardware::HardwareSummary};
 use proto::forge::{self, instance_operating_system_config::Variant};
 use store::Author;
 
@@ -36,8 +37,8 @@ struct SkippedHosts {
 }
 
 impl Operations {
-    /// Allocates the first host by name that fits the request and that a tenant can get. For an image, hosts
-    /// without a disk for usual images come last.
+    /// Allocates the first host by name that fits the request and that a tenant can get. Hosts on which a rollout is
+    /// being tried come later. For an image, hosts without a disk for usual images come last.
     pub async fn allocate_any_host(
         &self,
         caller: &Caller,
@@ -70,7 +71,7 @@ impl Operations {
         let (mut skipped, mut refusals) = (SkippedHosts::default(), 0);
         let os = request.config.as_ref().and_then(|config| config.os.as_ref());
         let has_image = matches!(os.and_then(|os| os.variant.as_ref()), Some(Variant::Image(_)));
-        let (mut by_name, mut last, mut full) = (site.after(""), VecDeque::new(), BTreeMap::new());
+        let (mut by_name, mut last, mut full) = (self.hosts_by_preference(&site), VecDeque::new(), BTreeMap::new());
         while let Some((stored, is_last)) =
             by_name.next().map(|one| (one, false)).or_else(|| Some((last.pop_front()?, true)))
         {
@@ -131,6 +132,21 @@ impl Operations {
         Err(OpError::FailedPrecondition(skipped.describe(&request)))
     }
 
+    /// Returns each host once, by name, but the free ones with an unproven fleet configuration after all others.
+    fn hosts_by_preference<'a>(&'a self, site: &'a SiteCache) -> impl Iterator<Item = Arc<HostRecord>> + Send + 'a {
+        let mut by_name = site.after("").fuse();
+        let mut unproven = VecDeque::new();
+        std::iter::from_fn(move || {
+            for record in by_name.by_ref() {
+                if record.instance.is_some() || !self.has_unproven_config(&record) {
+                    return Some(record);
+                }
+                unproven.push_back(record);
+            }
+            unproven.pop_front()
+        })
+    }
+
     /// Allocates all instances or none, and chooses a free host for each request that names none.
     pub async fn allocate_any_hosts(
         &self,
@@ -170,7 +186,10 @@ impl Operations {
         let taken = BTreeSet::from_iter(requests.iter().filter_map(|one| Some(one.machine_id.as_ref()?.id.as_str())));
         let is_taken =
             |record: &HostRecord| [record.host.id.as_str(), &record.host.name].iter().any(|it| taken.contains(it));
-        for record in site.after("").filter(|record| !is_taken(record) && !refused.contains(record.host.id.as_str())) {
+        for record in self
+            .hosts_by_preference(&site)
+            .filter(|record| !is_taken(record) && !refused.contains(record.host.id.as_str()))
+        {
             tokio::task::consume_budget().await;
             let mut open = named.iter_mut().filter(|one| takes_any_host(one)).peekable();
             if open.peek().is_none() {

@@ -48,7 +48,38 @@ pub(super) async fn revert_rollout(
     request: Request<site::RevertRolloutRequest>,
 ) -> SiteResult<site::Rollout> {
     let (caller, request) = service.split(request);
-    respond(service.ops.revert_rollout(&caller, request.allow_openings).await)
+    respond(service.ops.roll_back(&caller, request).await)
+}
+
+pub(super) async fn plan_rollback(
+    service: &SiteService,
+    request: Request<site::RevertRolloutRequest>,
+) -> SiteResult<site::RollbackPlan> {
+    let (caller, request) = service.split(request);
+    respond(service.ops.plan_rollback(&caller, request).await)
+}
+
+pub(super) async fn steer_rollout(
+    service: &SiteService,
+    request: Request<site::SteerRolloutRequest>,
+) -> SiteResult<site::Rollout> {
+    let (caller, request) = service.split(request);
+    respond(service.ops.steer_rollout(&caller, &request).await)
+}
+
+pub(super) async fn get_fleet_config(
+    service: &SiteService,
+    request: Request<site::GetFleetConfigRequest>,
+) -> SiteResult<site::FleetConfigDetail> {
+    let (caller, request) = service.split(request);
+    respond(service.ops.fleet_config(&caller, &request).await)
+}
+
+pub(super) async fn list_fleet_configs(
+    service: &SiteService,
+    request: Request<site::ListFleetConfigsRequest>,
+) -> SiteResult<site::FleetConfigs> {
+    respond(service.ops.fleet_configs(&service.caller_of(&request)).await)
 }
 
 pub(super) async fn upload_agent_build(

@@ -131,6 +131,7 @@ async fn request_for(site: &mut Site, files: &FleetFiles) -> Result<RolloutReque
         agent_sha256: Some(agent_sha256),
         // These changes open only what an earlier one has closed.
         allow_openings: true,
+        ..RolloutRequest::default()
     })
 }
 
@@ -152,7 +153,7 @@ pub(super) async fn roll_back(site: &mut Site) -> Result<()> {
     let Some(mut order) = site.world.rollouts.order.clone().filter(|order| order.origin == Origin::Change) else {
         return Ok(());
     };
-    let request = Request::new(RevertRolloutRequest { allow_openings: true });
+    let request = Request::new(RevertRolloutRequest { allow_openings: true, ..RevertRolloutRequest::default() });
     let operators = site.controller.operators.clone();
     let status = match site.call(operators.revert_rollout(request)).await? {
         Ok(status) => status.into_inner(),

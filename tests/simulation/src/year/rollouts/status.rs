@@ -38,11 +38,12 @@ pub(super) fn judge(site: &mut Site, status: &Rollout) -> Result<()> {
         }
     }
     let Rollout { state, stage, reached_dpus, dpus, .. } = status;
-    let admitted = if state == "done" { dpus.saturating_sub(*reached_dpus) } else { *reached_dpus };
-    if deviations.len() > usize::try_from(admitted)? {
-        let said = format!("the status is {state} in stage {stage}, on {reached_dpus} of {dpus} DPUs");
-        for (at, deviation) in deviations {
-            let name = &site.dpus[at].name;
+    let counts_too_many = state == "done" && deviations.len() > usize::try_from(dpus.saturating_sub(*reached_dpus))?;
+    let said = format!("the status is {state} in stage {stage}, on {reached_dpus} of {dpus} DPUs");
+    for (at, deviation) in deviations {
+        let name = &site.dpus[at].name;
+        let is_named = status.unconfirmed.iter().any(|line| line.split(' ').next() == Some(name.as_str()));
+        if counts_too_many || !is_named {
             let text = format!("{said}, but {name} {deviation}: {}", cause(site, at, order, status));
             site.suspect(Check::Rollout, name, CONFIRMATION_GRACE, text);
         }
@@ -53,8 +54,12 @@ pub(super) fn judge(site: &mut Site, status: &Rollout) -> Result<()> {
     Ok(())
 }
 
-/// A running stage has to end, one way or the other.
+/// A running stage has to end, one way or the other, unless it says that it waits for a DPU that is indeed away.
 fn judge_stage(site: &Site, status: &Rollout) {
+    let is_any_away = (0..site.dpus.len()).any(|at| obstacle(site, at).is_some() || site.is_inherited(at));
+    if is_any_away && status.reason.starts_with("no DPU can try it") {
+        return;
+    }
     let now = site.clock.elapsed();
     let flaps = (0..site.dpus.len()).any(|at| site.world.rollouts.has_trouble(at, Trouble::Flaps, now));
     let circumstances = if flaps { ", while the uplink of a DPU flaps" } else { "" };

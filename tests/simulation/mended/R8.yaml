@@ -1,6 +1,4 @@
 title: After a restore, a rollout is shown as done or rolled back on fenced DPUs, which get nothing of it
-shows:
-  - {check: rollout, says: [it is fenced since a restore]}
 events:
   - recovery: {do: back_up}
   # The DPUs of the first stage get a version that the backup lacks.

@@ -1,6 +1,4 @@
 title: A rollout is shown as done or rolled back on DPUs that have not confirmed that
-shows:
-  - {check: rollout, says: [it cannot confirm]}
 events:
   - rollouts: {do: cut_off, host: 8, secs: 1800}
   - wait: 180

@@ -1,6 +1,4 @@
 title: One failing DPU undoes an operator's rollback, so that the status is "rolled back" while all DPUs run the change
-shows:
-  - {check: rollout, says: [the operator's rollback was itself rolled back]}
 events:
   - rollouts: {do: apply, change: {kind: route_server, address: 10.180.61.6}}
   - rest

@@ -1,6 +1,4 @@
 title: A second rollback takes the first back, so that DPUs run the change again
-shows:
-  - {check: rollout, says: [a colleague has repeated the rollback]}
 events:
   - tenants: {do: create_server, tenant: amber, name: web}
   - rest
