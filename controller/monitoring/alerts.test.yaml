@@ -46,6 +46,16 @@ tests:
     eval_time: 10m
     exp_samples:
     - {labels: '{alertname="HostsInCircles"}', value: 1}
+- name: a finding of the claims outlasts the rollout of a wall
+  interval: 1m
+  input_series:
+  - {series: 'site_controller_active{job="site-controller",instance="a"}', values: 1x40}
+  - {series: site_controller_claim_findings, values: 0 1x39}
+  promql_expr_test:
+  - expr: count by (alertname) (ALERTS{alertstate="firing"})
+    eval_time: 40m
+    exp_samples:
+    - {labels: '{alertname="ClaimFindings"}', value: 1}
 - name: hosts with SuppressExternalAlerting page nobody
   interval: 1m
   input_series:

@@ -101,6 +101,14 @@ groups:
       runbook_url: file:///usr/share/doc/site-controller/docs/alerts.md#hostsabovetimelimit
       summary: "{{ $value }} hosts are over the time limit of {{ $labels.state }}"
       description: "`sitectl host list --above-limit` lists them, and `sitectl host explain HOST` says why."
+  - alert: ClaimFindings
+    expr: site_controller_claim_findings > 0
+    for: 30m
+    labels: {severity: warning}
+    annotations:
+      runbook_url: file:///usr/share/doc/site-controller/docs/alerts.md#claimfindings
+      summary: "{{ $value }} addresses or numbers have two holders, or are the site's and open to tenants"
+      description: "`sitectl claim check` names each with its remedy."
   - alert: HostsInCircles
     expr: site_controller_hosts_in_circles > 0
     for: 5m

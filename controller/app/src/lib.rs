@@ -8,6 +8,7 @@
 //! management_dhcp         drives the DHCP server of BMCs and DPUs
 //! sensors                 reads the health of hosts' parts from their BMCs
 //! updates                 offers firmware updates to hosts
+//! bundle_reload           reads the bundles of measured boot again when the site file changes
 //! consoles                opens and records serial consoles
 //! site                    the wiring of all this
 //! explore                 finds the BMCs of expected hosts, and pairs DPUs with their hosts
@@ -41,7 +42,9 @@ pub mod act;
 mod bmc_identity;
 mod bmc_keys;
 pub mod boot;
+mod bundle_reload;
 mod change;
+mod claim_watch;
 pub mod consoles;
 mod database_upkeep;
 pub mod dpu_install;
@@ -76,6 +79,7 @@ pub mod updates;
 
 pub use act::{ActionEntry, ActionError, JournalEntry, action_dictionary};
 pub use bmc_keys::BmcKeys;
+pub use claim_watch::ClaimWatch;
 pub use firmware::Catalogue;
 pub use input::{ca_certificates, checksum, ssh_key, user_data};
 pub use interlocks::{Held, Interlock};

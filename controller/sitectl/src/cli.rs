@@ -3,7 +3,7 @@
 use clap::{Parser, Subcommand};
 
 use crate::{
-    address, api_token, backup, bmc_command, connect::ControllerArgs, dpu, driver, events, extension_service,
+    address, api_token, backup, bmc_command, claim, connect::ControllerArgs, dpu, driver, events, extension_service,
     failure::Failure, firmware, health, host, infiniband, init, instance, interlock, lease, named_item, output::Format,
     pki, pool, rollout, rules, security_group, segment, server, tenant, ui, vpc, work,
 };
@@ -98,6 +98,9 @@ pub(super) enum Command {
     /// The controller's web UI
     #[command(subcommand)]
     Ui(ui::UiCommand),
+    /// Who holds an address or a number, and what has two holders
+    #[command(subcommand)]
+    Claim(claim::ClaimCommand),
     /// Pools of addresses, VNIs, VLANs and AS numbers
     #[command(subcommand)]
     Pool(pool::PoolCommand),

@@ -10,6 +10,7 @@ mod bearer;
 mod bmc;
 mod bmc_check;
 mod bmc_command;
+mod claim;
 mod cli;
 mod connect;
 mod console;
@@ -40,6 +41,7 @@ mod security_group;
 mod segment;
 mod server;
 mod sheet;
+mod subnet_manager;
 mod tenant;
 mod terminal;
 mod token;
@@ -112,6 +114,7 @@ async fn run(cli: Cli) -> Result<String, Failure> {
         Command::Lease(command) => lease::run(command, connect().await?, format).await,
         Command::Firmware(command) => firmware::run(command, connect().await?, format).await,
         Command::Driver(command) => driver::run(command, connect().await?, format).await,
+        Command::Claim(command) => claim::run(command, connect().await?, format).await,
         Command::Pool(command) => pool::run(command, connect().await?, format).await,
         Command::Rules(command) => rules::run(command, &cli.controller, format).await,
         Command::Backup(args) => backup::run_backup(args, &cli.controller, format).await,

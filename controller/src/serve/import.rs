@@ -8,12 +8,14 @@ use app::{
         Correction, ExpectedEntries, add_hosts_with, check_dpus_in_time, complete_known, corrections, expect_hosts,
         give_missing_addresses, state_hint,
     },
+    network::{check_configured_claims, note_configured_claims},
+    ops::{Caller, Role},
     rollout::{Started, plan_lines},
-    site_file::{check_entries, check_new_addresses},
+    site_file::{check_entries, check_new_addresses_beside},
 };
 use fleet::{
-    Config, Networks, Virtualization,
-    network::{EXPOSED, SiteNetwork},
+    Config, Networks,
+    network::{Claim, EXPOSED, SiteNetwork},
 };
 use store::{Author, Store};
 use tracing::{info, warn};
@@ -24,6 +26,7 @@ use super::{
     boot_routes,
     checked::Checked,
     error::ServeError,
+    fit,
     inputs::rule_settings,
     inspector, management_dhcp,
     new_site::{self, without_deleted},
@@ -72,6 +75,9 @@ pub(super) async fn load_and_correct(
     let network = file.and_then(|file| file.network.as_ref());
     management_dhcp::check_settings(config, network)?;
     management_dhcp::check_vpcs(config, store).await?;
+    if let Some(network) = network {
+        Box::pin(check_configured_claims(store, network, &claims_of_files(config, file))).await?;
+    }
     let mut settings = rule_settings(config);
     file.inspect(|file| file.describe_to(&mut settings.switches));
     check_needs_of_images(config, &settings.switches)?;
@@ -81,10 +87,13 @@ pub(super) async fn load_and_correct(
     let exempt_rules = config.interlocks.exempt_rules.clone();
     let site = Site::open_exempting(store.clone(), network.cloned().map(Arc::new), settings, exempt_rules).await?;
     let site = site.with_rollouts(config.rollout, Some(inspector::of(config)));
+    site.rollouts().set_configured_claims(config.claims());
+    let servers = file.map(|file| file.servers.clone()).unwrap_or_default();
     let mut notes = match network {
-        Some(network) => describe(Box::pin(site.rollouts().start_with(network)).await?),
+        Some(network) => describe(Box::pin(site.rollouts().start_with_servers(network, &servers)).await?),
         None => Vec::new(),
     };
+    fit::check_servers(config, &site.rollouts().servers()).map_err(ServeError::Boot)?;
     let active = site.rollouts().network();
     notes.extend(active.iter().flat_map(|network| network.safeguard_warnings()).map(Checked::Warning));
     if let Some(network) = &active {
@@ -103,7 +112,31 @@ pub(super) async fn load_and_correct(
         file.ambiguities.iter().for_each(|ambiguities| warn!("{ambiguities}"));
         file.tolerate_ambiguities(store).await?;
     }
+    Box::pin(note_configured_claims(store, &claims_of_files(config, file))).await?;
+    for finding in Box::pin(claim_findings(&site)).await {
+        warn!("{finding}");
+        notes.push(Checked::Warning(finding));
+    }
     Ok(Loaded { site, corrected, network: notes })
+}
+
+/// Returns what the controller's settings claim, and the servers that the site file names for DPUs.
+pub(super) fn claims_of_files(config: &Config, file: Option<&SiteInput>) -> Vec<Claim> {
+    config.claims().into_iter().chain(file.into_iter().flat_map(|file| file.servers.claims())).collect()
+}
+
+/// Returns the findings of the table of claims. None of them keeps a site from starting.
+async fn claim_findings(site: &Site) -> Vec<String> {
+    match site.operations().check_claims(&Caller::new(Role::Viewer, None)).await {
+        Ok(found) => found.findings.iter().map(|finding| format!("{}: {}", finding.message, finding.remedy)).collect(),
+        Err(error) => vec![format!("the table of claims cannot be read: {error}")],
+    }
+}
+
+/// Returns the claims of the BMCs that the site expects already.
+async fn expected_bmcs(store: &Store) -> Result<Vec<Claim>, ServeError> {
+    let expected = store.read().await?.expected_hosts().await?;
+    Ok(expected.iter().flat_map(|host| Claim::of_described(&host.spec)).collect())
 }
 
 /// The agent leaves keys outside the pool alone, so their members would stay for the next tenant.
@@ -148,7 +181,7 @@ pub(super) async fn import_site_file(
 ) -> Result<Vec<Correction>, ServeError> {
     let (now, mut corrected) = (Timestamp::now(), Vec::new());
     if let Some(site) = site {
-        site.unworkable_values().iter().for_each(|fault| warn!("this setting cannot work: network.{fault}"));
+        site.invalid_values().iter().for_each(|fault| warn!("this setting cannot work: network.{fault}"));
         warn_of_exposed_vpcs(site, &store.cached().await?.networks());
     }
     if let Some(file) = site_file {
@@ -174,7 +207,8 @@ pub(super) async fn import_site_file(
         if !unknown_states.is_empty() {
             return Err(refuse(unknown_states));
         }
-        let mut unusable = check_new_addresses(&hosts, site, &*store.cached().await?).err().unwrap_or_default();
+        let stored = Box::pin(expected_bmcs(store)).await?;
+        let mut unusable = check_new_addresses_beside(&hosts, site, &cache, &stored).err().unwrap_or_default();
         let (hosts, known) = (without_deleted(store, hosts).await?, store.cached().await?);
         // The entry of a deleted host does not enter the site.
         let enters = |place: usize| {
@@ -224,12 +258,7 @@ pub(super) fn in_words(corrected: &[Correction]) -> String {
 
 /// They were made under other settings, or by release 3892588. Refusing to start would not isolate them either.
 fn warn_of_exposed_vpcs(site: &SiteNetwork, networks: &Networks) {
-    let common = site.routed.as_ref().and_then(|routed| routed.common_internal);
     for vpc in networks.vpcs() {
-        if vpc.virtualization == Virtualization::Fnn && common.is_some_and(|target| target.vni == vpc.vni) {
-            let name = &vpc.name;
-            warn!("VPC `{name}` imports the routes of all routed VPCs: `common_internal_route_target` has its VNI");
-        }
         for prefix in site.leaked_in_the_open(vpc) {
             warn!("prefix {prefix} of VPC `{}` is leaked to the underlay, and {EXPOSED}", vpc.name);
         }

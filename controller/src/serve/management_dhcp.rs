@@ -5,7 +5,10 @@ use app::{
     explore::Explorer,
     management_dhcp::{DhcpManager, KeaTemplate, check_with_kea},
 };
-use fleet::{Config, ManagementDhcp, network::SiteNetwork};
+use fleet::{
+    Config, ManagementDhcp,
+    network::{Claims, SiteNetwork},
+};
 use store::Store;
 
 use super::{checked::Checked, error::ServeError};
@@ -21,9 +24,10 @@ pub(super) fn check_settings(config: &Config, network: Option<&SiteNetwork>) -> 
 pub(super) async fn check_vpcs(config: &Config, store: &Store) -> Result<(), ServeError> {
     let Some(settings) = &config.management_dhcp else { return Ok(()) };
     let site = store.cached().await?;
+    let subnets: Claims = settings.subnet_claims().collect();
     let networks = site.networks();
     for vpc in networks.vpcs() {
-        if let Some(own) = vpc.prefixes.iter().find_map(|it| settings.overlapping(it.prefix)) {
+        if let Some(own) = vpc.claims(0).iter().find_map(|claim| Some(subnets.rival_of(claim)?.resource)) {
             let fault = format!("management_dhcp.subnets: {own} overlaps a prefix of VPC `{}`", vpc.name);
             return Err(ServeError::ManagementDhcp(fault));
         }

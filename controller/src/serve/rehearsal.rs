@@ -2,7 +2,10 @@
 
 use std::{collections::HashSet, sync::Arc};
 
-use app::{RulePacks, network::adopt_settings};
+use app::{
+    RulePacks,
+    network::{adopt_settings, check_configured_claims},
+};
 use fleet::Config;
 use rules::RuleSet;
 use store::{DirtyHosts, Store};
@@ -12,7 +15,7 @@ use super::{
     check_rule_settings,
     checked::Checked,
     error::ServeError,
-    import::{Loaded, import_site_file, in_words, load_and_correct},
+    import::{Loaded, claims_of_files, import_site_file, in_words, load_and_correct},
     inputs::{rule_settings, unknown_exempt_rules},
     site_input::SiteInput,
 };
@@ -47,7 +50,7 @@ async fn start(store: &Store, config: &Config, file: Option<&SiteInput>) -> Resu
     let known = store.cached().await?.host_ids().len();
     let Loaded { site, corrected, network } = load_and_correct(store, config, file, false).await?;
 
-    let unworkable = file.and_then(|file| file.network.as_ref()).map(|site| site.unworkable_values());
+    let unworkable = file.and_then(|file| file.network.as_ref()).map(|site| site.invalid_values());
     let mut warnings: Vec<String> =
         unworkable.into_iter().flatten().map(|fault| format!("this setting cannot work: network.{fault}")).collect();
     let added = store.cached().await?.host_ids().len().saturating_sub(known);
@@ -83,7 +86,8 @@ pub(super) async fn on_empty_site(config: &Config, file: &SiteInput, rules: Rule
     let packs = RulePacks::resume(store.clone(), DirtyHosts::default(), rule_settings(config), Arc::new(rules));
     let import = async {
         if let Some(network) = &file.network {
-            adopt_settings(&store, network, types::Timestamp::now()).await?;
+            Box::pin(check_configured_claims(&store, network, &claims_of_files(config, Some(file)))).await?;
+            Box::pin(adopt_settings(&store, network, types::Timestamp::now())).await?;
         }
         import_site_file(&store, file.network.as_ref(), Some(file), &packs).await
     };

@@ -84,6 +84,11 @@ impl Hosts {
         self.addresses.iter().map(|((name, _), address)| format!("{name} {}", address.own)).collect()
     }
 
+    /// Returns the IPv4 gateway of a port's lease.
+    pub(crate) fn gateway(&self, port: Port) -> Result<IpAddr> {
+        Ok(self.address(port, false)?.gateway)
+    }
+
     fn address(&self, port: Port, ipv6: bool) -> Result<Address> {
         self.addresses.get(&(port.name, ipv6)).copied().with_context(|| format!("{} has no address", port.name))
     }
@@ -117,8 +122,11 @@ impl Hosts {
         let recipe = Recipe {
             payload: probe.send,
             source: probe.source.unwrap_or(own),
-            destination,
-            mac: Port::named(&probe.from).map(Port::mac).unwrap_or_default(),
+            destination: probe.at.unwrap_or(destination),
+            mac: match Dpu::named(&probe.from) {
+                Ok(dpu) => gateway_mac(dpu.number),
+                Err(_) => Port::named(&probe.from).map(Port::mac).unwrap_or_default(),
+            },
             wrapping: self.wrapping(probe)?,
         };
         Ok(Shot { sender, receiver, delivered: probe.ends_at_dpu(), recipe, expected })

@@ -8,6 +8,7 @@
 //! sandbox.
 
 mod boot;
+mod claims;
 mod daemon;
 mod fabric;
 mod frr;
@@ -81,6 +82,12 @@ enum Command {
         #[arg(long, value_name = "DIR")]
         files: Option<PathBuf>,
     },
+    /// Lets a host announce others' addresses, and adds a BMC that tenants could reach
+    Claims {
+        /// Where the table, logs and configurations are left [default: target/lab-files]
+        #[arg(long, value_name = "DIR")]
+        files: Option<PathBuf>,
+    },
     /// Plays tenants and faults on the real OpenSM, and asks it who reaches whom
     Infiniband {
         #[command(flatten)]
@@ -96,6 +103,8 @@ enum Command {
     },
     #[command(hide = true)]
     InsideRollouts,
+    #[command(hide = true)]
+    InsideClaims,
     #[command(hide = true)]
     InsideBoot {
         #[command(flatten)]
@@ -129,7 +138,9 @@ fn main() -> ExitCode {
 fn run(arguments: Arguments) -> Result<ExitCode> {
     let public = matches!(
         arguments.command,
-        None | Some(Command::Boot { .. } | Command::Rollouts { .. } | Command::Infiniband { .. })
+        None | Some(
+            Command::Boot { .. } | Command::Rollouts { .. } | Command::Claims { .. } | Command::Infiniband { .. }
+        )
     );
     ensure!(public || sandbox::files().is_some(), "this command is for the lab's own use");
     let fine = match arguments.command {
@@ -143,6 +154,14 @@ fn run(arguments: Arguments) -> Result<ExitCode> {
         }
         Some(Command::InsideRollouts) => {
             play::play(&Scenario::of_rollouts()?, Kind::Bridged, &Options::default(), Duration::from_millis(500))?
+        }
+        Some(Command::Claims { files }) => {
+            let (programs, files) = directories(files)?;
+            let arguments = vec!["inside-claims".into()];
+            sandbox::run(Run { name: "claims", arguments, emulated: false, interactive: false }, &programs, &files)?
+        }
+        Some(Command::InsideClaims) => {
+            play::play(&Scenario::of_claims()?, Kind::Bridged, &Options::default(), Duration::from_millis(500))?
         }
         Some(Command::Infiniband { plan, files }) => {
             let (programs, files) = directories(files)?;

@@ -93,6 +93,17 @@ impl Product {
         Ok(if fine { Ok(said) } else { Err(said.lines().next().unwrap_or_default().to_owned()) })
     }
 
+    /// Runs `sitectl`, and returns all that it has said if it fails.
+    pub(crate) fn complaint_about(&self, line: &str) -> Result<Option<String>> {
+        let (fine, said) = self.site.sitectl(line)?;
+        Ok(if fine { None } else { Some(said) })
+    }
+
+    /// Repeats a command of `sitectl` until it succeeds.
+    pub(crate) fn repeat(&self, line: &str) -> Result<()> {
+        until(self.pace, || Ok(Vec::from_iter(self.complaint_about(line)?)))
+    }
+
     /// Whether `sitectl instance reach` permits traffic from an instance; or why it has no answer.
     pub(crate) fn reach(&self, host: &str, packet: &Recipe, port: &str) -> Result<Result<bool, String>> {
         let Recipe { source, destination, .. } = packet;

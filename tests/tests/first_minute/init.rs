@@ -150,11 +150,31 @@ fn the_first_racks_site_passes_its_check_and_a_part_that_does_not_fit_is_named()
     let checked = must(folder, check)?;
     assert!(!checked.contains("example's value") && !checked.contains("wait until"), "{checked}");
 
-    edit("dpu-agent.toml", "10.180.61.53", "192.0.2.53")?;
-    assert!(must(folder, check)?.contains("still has the example's value"));
+    edit("dpu-agent.toml", "[dhcp]\n", "[dhcp]\nnameservers = ['192.0.2.53']\n")?;
+    edit("site.yaml", "https://10.180.61.80", "https://moved.site.example")?;
+    let checked = must(folder, check)?;
+    for warning in ["still has the example's value", "before `network.nameservers`", "--replace moved.site.example"] {
+        assert!(checked.contains(warning), "{warning}: {checked}");
+    }
+    edit("site.yaml", "  controllers:", "  # controllers:")?;
     edit("site-controller.toml", "http://10.180.61.80", "http://10.180.61.81")?;
     let (code, output) = run(folder, check)?;
     assert!(code == Some(1) && output.contains("sitectl pki issue controller --replace 10.180.61.81"), "{output}");
+    assert!(output.contains("new DPUs need `controller`"), "{output}");
+    Ok(())
+}
+
+#[test]
+fn only_the_site_file_names_the_controller_and_the_servers() -> Result<()> {
+    let folder = tempfile::tempdir()?;
+    let options = first_rack_options()?.replace("--address ", "--address head.site.example=");
+    assert!(must(folder.path(), &format!("sitectl init site {options}"))?.contains("https://head.site.example:1079"));
+    for file in ["site.yaml", "site-controller.toml", "dpu-agent.toml"] {
+        let text = fs::read_to_string(folder.path().join("site").join(file))?;
+        for value in ["head.site.example", "10.180.61.53", "10.180.61.123"] {
+            assert_eq!(text.contains(value), file == "site.yaml", "{value} in {file}");
+        }
+    }
     Ok(())
 }
 
@@ -162,6 +182,7 @@ fn the_first_racks_site_passes_its_check_and_a_part_that_does_not_fit_is_named()
 fn init_writes_nothing_for_values_that_are_missing_or_do_not_fit() -> Result<()> {
     let options = first_rack_options()?;
     for (options, fault) in [
+        ("--address 10.0.1".to_owned(), "expected an IPv4 address, a name"),
         ("--address 10.0.0.1".to_owned(), "--asn is missing"),
         (options.replace("10.180.62.0/24", "10.180.60.0/25"), "--loopback-prefix overlaps --admin-prefix"),
         (options.replace("10.180.62.0/24", "10.180.62.1/32"), "needs an address for each DPU"),
@@ -179,8 +200,7 @@ fn init_writes_nothing_for_values_that_are_missing_or_do_not_fit() -> Result<()>
 #[test]
 fn a_prefix_that_does_not_fit_is_asked_for_again() -> Result<()> {
     let folder = tempfile::tempdir()?;
-    let answers =
-        "192.0.2.1\n65000\n10.1.0.0/24\n10.1.0.0/25\n10.2.0.0/24\n192.0.0.0/16\n10.3.0.0/16\n\n\n\n10.3.1.0/24\n\nn\n";
+    let answers = "192.0.2.1\n65000\n10.1.0.0/24\n10.1.0.0/25\n10.2.0.0/24\n192.0.0.0/16\n10.3.0.0/16\n198.51.100.53\n\n\n10.3.1.0/24\n\nn\n172.16.0.0/20\n";
     fs::write(folder.path().join("answers"), answers)?;
     let line = format!("{} init site", Binaries::ready(false)?.path("sitectl").display());
     let mut on_terminal = Command::new("script");
@@ -195,6 +215,11 @@ fn a_prefix_that_does_not_fit_is_asked_for_again() -> Result<()> {
         assert!(done.status.success() && shown.contains(fault), "{fault}: {shown}");
     }
     let site = fs::read_to_string(folder.path().join("site/site.yaml"))?;
-    assert!(["10.1.0.0/24", "10.2.0.0/24", "10.3.0.0/16"].iter().all(|prefix| site.contains(prefix)), "{site}");
+    assert!(
+        ["10.1.0.0/24", "10.2.0.0/24", "10.3.0.0/16", "172.16.0.0/20", "198.51.100.53/32"]
+            .iter()
+            .all(|prefix| site.contains(prefix)),
+        "{site}"
+    );
     Ok(())
 }

@@ -95,7 +95,7 @@ fn settings(rng: &mut Rng) -> String {
         if rng.u8(..4) == 0 { "null".to_owned() } else { some(rng, &services) },
         some(rng, &["203.0.113.0/24"]),
         if rng.bool() { rules(rng, 4) } else { "[]".to_owned() },
-        some(rng, &["198.51.100.0/24", "'3fff::/20'"]),
+        some(rng, &["198.51.100.128/25", "'3fff::/20'"]),
     )
 }
 

@@ -6,6 +6,8 @@ use bmc::BmcClient;
 use fleet::Config;
 
 use crate::{
+    bundle_reload::BundleReload,
+    claim_watch::ClaimWatch,
     consoles::Consoles,
     database_upkeep::{Checkpoint, LoginFile, Memory, Progress, Renewals},
     driver::Driver,
@@ -69,6 +71,7 @@ impl<'a> SiteDrivers<'a> {
             Box::new(Progress::new(store.clone())),
             Box::new(Renewals(store.clone(), site.dirty().clone())),
             Box::new(site.rollouts().clone()),
+            Box::new(ClaimWatch::new(site.operations())),
         ];
         if store.file().is_some() {
             drivers.push(Box::new(Checkpoint::new(store.clone())));
@@ -78,6 +81,11 @@ impl<'a> SiteDrivers<'a> {
         }
         if config.firmware.catalogue.is_some() {
             drivers.push(Box::new(FirmwareReload::new(config.firmware.clone(), reconciler.firmware())));
+        }
+        if site.switches().measured_boot
+            && let Some(file) = &config.site_file
+        {
+            drivers.push(Box::new(BundleReload::new(site, file.clone())));
         }
         if let Some(infiniband) = Infiniband::of(site) {
             drivers.push(Box::new(infiniband));

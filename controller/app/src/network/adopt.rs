@@ -5,12 +5,14 @@ use std::{collections::BTreeSet, fmt};
 use data_encoding::HEXLOWER;
 use fleet::{
     Address, AddressPool, Instance, NumberPool, Virtualization, Vpc,
-    network::{NetworkSizes, SiteNetwork, is_host_address, overlap},
+    network::{Claim, Claims, NetworkSizes, Overlap, SiteNetwork, is_host_address},
 };
 use ipnet::IpNet;
 use sha2::{Digest, Sha256};
 use store::{Store, StoreError, Tx};
 use types::Timestamp;
+
+use super::claims::SiteClaims;
 
 /// Why changed settings cannot be applied.
 #[derive(Debug, thiserror::Error)]
@@ -29,6 +31,22 @@ pub enum AdoptError {
 const NOTE: &str = "network settings";
 /// The values that cannot work, and that the site had before they were refused; one a line.
 const TOLERATED: &str = "tolerated network settings";
+/// What the controller's settings claimed at the last start; one claim a line.
+const CONFIGURED: &str = "configured claims";
+
+/// A value that cannot work.
+struct Fault {
+    /// A later start recognises the fault by this.
+    key: String,
+    message: String,
+}
+
+impl Fault {
+    /// Takes a fault of the form `field: cause`.
+    fn of_field(fault: String) -> Self {
+        Self { message: format!("network.{fault}"), key: fault }
+    }
+}
 
 /// Applies the site's network settings. If they have changed since the last start, every DPU's configuration may have
 /// changed, so each host's network gets a new version for its DPUs to confirm. Returns whether they had changed.
@@ -37,6 +55,7 @@ const TOLERATED: &str = "tolerated network settings";
 /// If allocated addresses or numbers, or prefixes of VPCs, do not fit the settings, or if a value that
 /// cannot work is new to the site; then nothing is changed.
 pub async fn adopt_settings(store: &Store, site: &SiteNetwork, now: Timestamp) -> Result<bool, AdoptError> {
+    let held = SiteClaims::read(store, &[]).await?;
     let mut tx = store.write().await?;
     let digest = digest_of(site);
     let before = tx.site_note(NOTE).await?;
@@ -46,21 +65,21 @@ pub async fn adopt_settings(store: &Store, site: &SiteNetwork, now: Timestamp) -
     if is_unchanged && tolerated.is_some() {
         return Ok(false);
     }
-    let conflicts = if is_unchanged { Vec::new() } else { conflicts(&mut tx, site).await? };
-    if !conflicts.is_empty() {
-        return Err(AdoptError::Misfits(conflicts));
+    let own = site.claims();
+    let mut overlaps = held.table(Some(site), &[]).overlaps();
+    overlaps.retain(|overlap| overlap.begins_with_one_of(&own));
+    if !is_unchanged {
+        check_fits(&mut tx, site, &overlaps).await?;
     }
-    // Stored settings without a list of tolerated values are tolerated as they are.
-    let is_upgrade = before.is_some() && tolerated.is_none();
-    let faults = unworkable(&mut tx, site).await?;
-    let known: Vec<&str> = tolerated.iter().flat_map(|all| all.lines()).collect();
-    let new = faults.iter().filter(|(key, _)| !is_upgrade && !known.contains(&key.as_str()));
-    let new: Vec<String> = new.map(|(_, fault)| fault.clone()).collect();
+    let values = unworkable(&mut tx, site).await?;
+    let mut new = tolerate(&mut tx, values, before.is_some()).await?;
+    // A site that has run may have had its overlaps all along. They are its findings.
+    if before.is_none() {
+        new.extend(overlaps.iter().map(|overlap| format!("network.{overlap}")));
+    }
     if !new.is_empty() {
         return Err(AdoptError::Unworkable(new));
     }
-    let keys: Vec<&str> = faults.iter().map(|(key, _)| key.as_str()).collect();
-    tx.put_site_note(TOLERATED, &keys.join("\n")).await?;
     if is_unchanged {
         tx.commit().await?;
         return Ok(false);
@@ -77,6 +96,60 @@ pub async fn adopt_settings(store: &Store, site: &SiteNetwork, now: Timestamp) -
     Ok(before.is_some())
 }
 
+/// Replaces the tolerated faults in their note, and returns the messages of those that it did not have. A site that has
+/// stored settings but no such note is being upgraded, so none of its faults is new.
+async fn tolerate(tx: &mut Tx, faults: Vec<Fault>, has_settings: bool) -> Result<Vec<String>, StoreError> {
+    let tolerated = tx.site_note(TOLERATED).await?;
+    let keys: Vec<&str> = faults.iter().map(|fault| fault.key.as_str()).collect();
+    tx.put_site_note(TOLERATED, &keys.join("\n")).await?;
+    if has_settings && tolerated.is_none() {
+        return Ok(Vec::new());
+    }
+    let known: BTreeSet<&str> = tolerated.iter().flat_map(|all| all.lines()).collect();
+    Ok(faults.into_iter().filter(|fault| !known.contains(fault.key.as_str())).map(|fault| fault.message).collect())
+}
+
+/// Asks the table of claims about the addresses in the controller's settings that are new since the last start.
+///
+/// # Errors
+/// Fails if one of them has another holder, or if the database does.
+pub async fn check_configured_claims(
+    store: &Store,
+    site: &SiteNetwork,
+    configured: &[Claim],
+) -> Result<(), AdoptError> {
+    let mut tx = store.read().await?;
+    let noted = tx.site_note(CONFIGURED).await?;
+    let is_upgrade = noted.is_none() && tx.site_note(NOTE).await?.is_some();
+    drop(tx);
+    let known: BTreeSet<&str> = noted.iter().flat_map(|all| all.lines()).collect();
+    let new: Vec<Claim> =
+        configured.iter().filter(|claim| !known.contains(claim.to_string().as_str())).cloned().collect();
+    if is_upgrade || new.is_empty() {
+        return Ok(());
+    }
+    let overlaps = SiteClaims::read(store, &[]).await?.table(Some(site), &[]).overlaps_with(&new);
+    if overlaps.is_empty() {
+        return Ok(());
+    }
+    Err(AdoptError::Unworkable(overlaps.iter().map(ToString::to_string).collect()))
+}
+
+/// Notes that the site has started with these claims of the controller's settings.
+///
+/// # Errors
+/// Fails if the database does.
+pub async fn note_configured_claims(store: &Store, configured: &[Claim]) -> Result<(), StoreError> {
+    let text: String = configured.iter().map(|claim| format!("{claim}\n")).collect();
+    let noted = store.read().await?.site_note(CONFIGURED).await?;
+    if noted.as_ref() != Some(&text) {
+        let mut tx = store.write().await?;
+        tx.put_site_note(CONFIGURED, &text).await?;
+        tx.commit().await?;
+    }
+    Ok(())
+}
+
 /// The digest by which stored settings are recognised.
 pub(crate) fn digest_of(site: &SiteNetwork) -> String {
     HEXLOWER.encode(&Sha256::digest(serde_json::to_vec(site).unwrap_or_default()))
@@ -88,18 +161,35 @@ pub(crate) async fn adopted_digest(tx: &mut Tx) -> Result<Option<String>, StoreE
 }
 
 /// Refuses settings that do not fit what is in use, or have a value that cannot work and is new to the `active` ones.
-pub(crate) async fn check_settings(tx: &mut Tx, active: &SiteNetwork, site: &SiteNetwork) -> Result<(), AdoptError> {
-    let conflicts = conflicts(tx, site).await?;
-    if !conflicts.is_empty() {
-        return Err(AdoptError::Misfits(conflicts));
-    }
+/// `overlaps` are those that the settings would add to the table of claims.
+pub(crate) async fn check_settings(
+    tx: &mut Tx,
+    held: &SiteClaims,
+    active: &SiteNetwork,
+    site: &SiteNetwork,
+    overlaps: &[Overlap],
+) -> Result<(), AdoptError> {
+    check_fits(tx, site, overlaps).await?;
     let mut faults = unworkable(tx, site).await?;
     if !faults.is_empty() {
         let known = unworkable(tx, active).await?;
-        faults.retain(|(key, _)| known.iter().all(|(known, _)| known != key));
+        faults.retain(|fault| known.iter().all(|known| known.key != fault.key));
     }
-    let faults: Vec<String> = faults.into_iter().map(|(_, fault)| fault).collect();
+    faults.extend(held.shared_vnis(site).difference(&held.shared_vnis(active)).cloned().map(Fault::of_field));
+    let mut faults: Vec<String> = faults.into_iter().map(|fault| fault.message).collect();
+    let own: Claims = site.claims();
+    for overlap in overlaps {
+        let part = if overlap.begins_with_one_of(&own) { "network." } else { "" };
+        faults.push(format!("{part}{overlap}"));
+    }
     if faults.is_empty() { Ok(()) } else { Err(AdoptError::Unworkable(faults)) }
+}
+
+/// Refuses settings that have no place for an address or a number that was given out.
+async fn check_fits(tx: &mut Tx, site: &SiteNetwork, overlaps: &[Overlap]) -> Result<(), AdoptError> {
+    let mut conflicts = conflicts(tx, site).await?;
+    conflicts.extend(overlaps.iter().filter(|overlap| overlap.displaces_vpc()).map(ToString::to_string));
+    if conflicts.is_empty() { Ok(()) } else { Err(AdoptError::Misfits(conflicts)) }
 }
 
 /// Notes that all DPUs are given these settings.
@@ -107,17 +197,17 @@ pub(crate) async fn note_adopted(tx: &mut Tx, site: &SiteNetwork) -> Result<(), 
     tx.put_site_note(NOTE, &digest_of(site)).await
 }
 
-/// Each value that cannot work, after the key by which it is recognised at a later start.
-async fn unworkable(tx: &mut Tx, site: &SiteNetwork) -> Result<Vec<(String, String)>, StoreError> {
+/// Returns each value that cannot work, apart from overlaps.
+async fn unworkable(tx: &mut Tx, site: &SiteNetwork) -> Result<Vec<Fault>, StoreError> {
     let (vpcs, groups, instances) = (tx.vpcs().await?, tx.security_groups().await?, tx.instances().await?);
-    let values = site.unworkable_values().into_iter().chain(vpcs.iter().flat_map(|vpc| site.collisions_with(vpc)));
-    let mut faults: Vec<(String, String)> = values.map(|fault| (fault.clone(), format!("network.{fault}"))).collect();
+    let mut faults: Vec<Fault> = site.invalid_values().into_iter().map(Fault::of_field).collect();
     let (vpcs, groups) = (Vec::from_iter(&vpcs), Vec::from_iter(&groups));
     let mut sizes = NetworkSizes::new(site, &vpcs, &groups);
     for instance in &instances {
         if let Some(excess) = sizes.excess(instance) {
             let (id, field) = (instance.id, site.longest_list());
-            faults.push((id.to_string(), format!("network.{field}: a DPU of instance {id} would have {excess}")));
+            let message = format!("network.{field}: a DPU of instance {id} would have {excess}");
+            faults.push(Fault { key: id.to_string(), message });
         }
     }
     Ok(faults)
@@ -176,6 +266,7 @@ fn address_conflicts(site: &SiteNetwork, addresses: &[Address]) -> Vec<String> {
     conflicts
 }
 
+/// Returns what a VPC needs and the settings lack.
 pub(crate) fn conflicts_with_vpc(site: &SiteNetwork, vpc: &Vpc) -> Vec<String> {
     let mut conflicts = Vec::new();
     let name = &vpc.name;
@@ -185,32 +276,14 @@ pub(crate) fn conflicts_with_vpc(site: &SiteNetwork, vpc: &Vpc) -> Vec<String> {
     if let Some(profile) = vpc.routing_profile.as_ref().filter(|_| site.profile_of(vpc).is_none()) {
         conflicts.push(format!("fnn.routing_profiles: `{profile}` is missing, but VPC `{name}` has it"));
     }
-    let routed = site.routed.as_ref();
     for vni in [vpc.vni].into_iter().chain(vpc.prefixes.iter().map(|segment| segment.vni)) {
         if !site.vnis.contains(&vni) {
             let (first, last) = (site.vnis.start(), site.vnis.end());
             conflicts.push(format!("vni_pool: {vni} of VPC `{name}` is not in {first}-{last}"));
         }
-        for (own, what) in [
-            (Some(site.admin.vni), "admin.vni"),
-            (Some(site.admin.vpc_vni), "admin.vpc_vni"),
-            (routed.and_then(|routed| routed.site_global_vpc_vni), "fnn.site_global_vpc_vni"),
-        ] {
-            if own == Some(vni) {
-                conflicts.push(format!("{what}: {vni} is that of VPC `{name}`"));
-            }
-        }
     }
     for segment in &vpc.prefixes {
         conflicts.extend(segment.vlan.and_then(|vlan| vlan_conflict(site, vlan, format_args!("VPC `{name}`"))));
-        for net in segment.nets() {
-            let bridge = site.intercept.iter().map(|one| (one.bridge_prefix, "traffic_intercept.bridge_prefix"));
-            let own = prefixes(site).into_iter().map(|(_, prefix, what)| (prefix, what)).chain(bridge);
-            let own = own.chain(site.services.iter().flatten().filter_map(|one| Some((one.destination?, "services"))));
-            for (prefix, what) in own.filter(|(prefix, _)| overlap(prefix, &net)) {
-                conflicts.push(format!("{what}: {prefix} overlaps with {net} of VPC `{name}`"));
-            }
-        }
     }
     conflicts
 }

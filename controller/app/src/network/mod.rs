@@ -4,25 +4,31 @@
 mod addresses;
 mod adopt;
 mod allocate;
+mod claims;
 mod dpu_addresses;
+mod holdings;
 mod pools;
 mod security;
 mod segments;
+mod site_image;
 mod vpc;
 mod vpc_error;
 mod vpc_holders;
 
 pub use addresses::AddressError;
-pub use adopt::{AdoptError, adopt_settings};
+pub use adopt::{AdoptError, adopt_settings, check_configured_claims, note_configured_claims};
 pub(crate) use adopt::{adopted_digest, check_settings, conflicts_with_vpc, digest_of, note_adopted};
 pub use allocate::allocate_interfaces;
 pub(crate) use allocate::{Wanted, allocate_sparing};
+pub(crate) use claims::{SiteClaims, claims_of_expected_hosts};
 pub use dpu_addresses::give_dpu_addresses;
+pub(crate) use holdings::{dpu_name, rivals_of_vpc};
 pub use pools::PoolError;
 pub use security::{
     SecurityGroupError, attach_security_group, check_security_group, delete_security_group, put_security_group,
 };
 pub use segments::{create_segment, delete_segment};
+pub(crate) use site_image::{renew_for_site_image, shuts_out_site_image};
 pub(crate) use vpc::{OPERATOR, free_prefix};
 pub use vpc::{create_vpc, delete_vpc, peer_vpcs, set_source_check};
 pub use vpc_error::VpcError;

@@ -2,13 +2,14 @@
 
 use fleet::{
     Instance, NumberPool, Used, Virtualization, Vpc, VpcId, VpcPrefix, VpcPrefixId,
-    network::{EXPOSED, SiteNetwork, overlap},
+    network::{Claim, Claims, EXPOSED, Holder, SiteNetwork, overlap},
 };
 use ipnet::IpNet;
 use store::{StoreError, Tx};
 use types::Timestamp;
 
 use super::{
+    holdings::claims_of_dpus,
     pools::next_number,
     vpc_error::VpcError,
     vpc_holders::{check_unused, hold},
@@ -84,9 +85,15 @@ pub(crate) async fn free_prefix(
     /// Each takes statements of the writer.
     const MAX_TRIES: usize = 1_024;
     let parts = |block: &IpNet| block.subnets(block.prefix_len().max(24)).into_iter().flatten();
-    let prefixes = Vec::from_iter(blocks.iter().filter(|block| block.addr().is_ipv4()).flat_map(parts).take(MAX_TRIES));
+    let mut prefixes =
+        Vec::from_iter(blocks.iter().filter(|block| block.addr().is_ipv4()).flat_map(parts).take(MAX_TRIES));
+    // The first free ones are the likeliest to belong to VPCs that the database has lost.
+    if tx.may_have_lost_numbers() {
+        prefixes.reverse();
+    }
+    let claims = claims_of_settings_and_dpus(tx, site).await?;
     for prefix in prefixes {
-        match check_free(tx, site, virtualization, &[prefix]).await {
+        match check_free_in(tx, site, &claims, virtualization, &[prefix]).await {
             Ok(()) if is_usable(prefix) => return Ok(Some(prefix)),
             Ok(()) | Err(VpcError::Overlap { .. }) => {}
             Err(error) => return Err(error),
@@ -105,6 +112,9 @@ pub async fn peer_vpcs(tx: &mut Tx, one: &Vpc, other: &Vpc, peered: bool, now: T
     match peered {
         true if one.id == other.id => return unlike("they are the same"),
         true if one.virtualization != other.virtualization => return unlike("one is bridged, the other routed"),
+        true if tx.with_holdings(|table| !table.rivals_of(one).is_empty() || !table.rivals_of(other).is_empty()) => {
+            return unlike("since a restore of the site's database, the numbers of one are in use elsewhere");
+        }
         true => tx.add_vpc_peering(one.id, other.id).await?,
         false => {
             tx.remove_vpc_peering(one.id, other.id).await?;
@@ -171,8 +181,31 @@ pub(super) async fn check_free(
     virtualization: Virtualization,
     prefixes: &[IpNet],
 ) -> Result<(), VpcError> {
-    check_prefixes(site, prefixes)?;
+    let claims = claims_of_settings_and_dpus(tx, site).await?;
+    check_free_in(tx, site, &claims, virtualization, prefixes).await
+}
+
+async fn claims_of_settings_and_dpus(tx: &mut Tx, site: &SiteNetwork) -> Result<Claims, StoreError> {
+    let mut claims = site.claims();
+    claims.extend(claims_of_dpus(tx).await?);
+    Ok(claims)
+}
+
+/// Other VPCs are looked up in the transaction's index, which has the changes that the cache does not have yet.
+async fn check_free_in(
+    tx: &mut Tx,
+    site: &SiteNetwork,
+    claims: &Claims,
+    virtualization: Virtualization,
+    prefixes: &[IpNet],
+) -> Result<(), VpcError> {
+    check_prefixes(prefixes)?;
     for prefix in prefixes {
+        // None of these holders shares with some VPCs by their name or tenant.
+        let wanted = Claim::new(*prefix, Holder::vpc("", "", virtualization));
+        if let Some(rival) = claims.rival_of(&wanted) {
+            return Err(VpcError::Overlap { prefix: *prefix, with: rival.as_obstacle() });
+        }
         if let Some(with) = overlaps_with(tx, *prefix).await? {
             return Err(VpcError::Overlap { prefix: *prefix, with });
         }
@@ -183,8 +216,8 @@ pub(super) async fn check_free(
     Ok(())
 }
 
-/// Checks new prefixes by themselves and against the site's own.
-fn check_prefixes(site: &SiteNetwork, prefixes: &[IpNet]) -> Result<(), VpcError> {
+/// Checks new prefixes by themselves and against each other.
+fn check_prefixes(prefixes: &[IpNet]) -> Result<(), VpcError> {
     for (place, prefix) in prefixes.iter().enumerate() {
         let refuse = |fault| Err(VpcError::Prefix { prefix: *prefix, fault });
         if prefix.network() != prefix.addr() {
@@ -195,17 +228,6 @@ fn check_prefixes(site: &SiteNetwork, prefixes: &[IpNet]) -> Result<(), VpcError
         }
         if prefix.hosts().take(2).count() < 2 {
             return refuse("it is too small for a gateway and a host");
-        }
-        let mut taken = vec![(site.loopbacks, "the site's loopbacks"), (site.admin.prefix, "the admin segment")];
-        taken.extend(site.routed.iter().map(|routed| (routed.vrf_loopbacks, "the loopbacks within VPCs")));
-        let of_intercept = site.intercept.iter().flat_map(|intercept| [intercept.vteps, intercept.bridge_prefix]);
-        taken.extend(of_intercept.map(|net| (net, "the addresses for traffic interception")));
-        taken.extend(site.route_servers.iter().map(|server| (IpNet::from(*server), "a route server")));
-        taken.extend(site.servers().map(|(_, server)| (IpNet::from(server), "a server of the site")));
-        let services = site.services.iter().flatten().filter_map(|service| service.destination);
-        taken.extend(services.map(|net| (net, "a service of the site")));
-        if let Some((_, with)) = taken.iter().find(|(other, _)| overlap(other, prefix)) {
-            return Err(VpcError::Overlap { prefix: *prefix, with: (*with).to_owned() });
         }
         if let Some(other) = prefixes.iter().take(place).find(|other| overlap(other, prefix)) {
             return Err(VpcError::Overlap { prefix: *prefix, with: format!("prefix {other} of the same VPC") });

@@ -3,7 +3,8 @@
 use std::sync::Arc;
 
 use data_encoding::HEXLOWER;
-use fleet::network::{SiteNetwork, changed_settings};
+use fleet::network::{SiteNetwork, SiteServers, changed_settings};
+use ipnet::IpNet;
 use prost::Message as _;
 use proto::{forge, site};
 use serde::{Deserialize, Serialize};
@@ -29,16 +30,29 @@ struct Templates {
 pub(crate) struct FleetConfig {
     pub(crate) number: u32,
     pub(crate) network: Arc<SiteNetwork>,
+    pub(crate) servers: Arc<SiteServers>,
+    /// These of `deny_prefixes` are not from the site file: the controller has put them round the site's machines.
+    pub(super) walls: Vec<IpNet>,
     /// `None` means that DPUs use their built-in templates.
     templates: Option<Templates>,
     /// `None` means that each DPU runs the agent that is installed on it.
     pub(crate) agent: Option<AgentBuild>,
+    /// DPUs take the templates even if these lose permitted ways.
+    pub(super) allows_losses: bool,
 }
 
 impl FleetConfig {
     /// Returns a site's first configuration, with the built-in templates and the installed agent.
     pub(crate) fn first(network: Arc<SiteNetwork>) -> Self {
-        Self { number: 1, network, templates: None, agent: None }
+        Self {
+            number: 1,
+            network,
+            servers: Arc::default(),
+            walls: Vec::new(),
+            templates: None,
+            agent: None,
+            allows_losses: false,
+        }
     }
 
     /// Replaces the templates. An empty set selects the built-in ones.
@@ -49,6 +63,13 @@ impl FleetConfig {
         set.files.sort_by(|left, right| left.name.cmp(&right.name));
         let sha256 = HEXLOWER.encode(&Sha256::digest(set.encode_to_vec()));
         Self { templates: Some(Templates { set, sha256 }), ..self }
+    }
+
+    /// Notes whether DPUs are to take the templates in spite of lost ways. They are if the operator agrees
+    /// (`may_lose`), or if the site lives with those losses already.
+    pub(super) fn note_consent(&mut self, active: &Self, plan: &site::RolloutPlan, may_lose: bool) {
+        let keeps_consent = active.allows_losses && active.templates_sha256() == self.templates_sha256();
+        self.allows_losses = may_lose || keeps_consent || !plan.standing_losses.is_empty();
     }
 
     pub(crate) fn templates(&self) -> Option<&forge::TemplateSet> {
@@ -76,6 +97,7 @@ impl FleetConfig {
             templates_sha256: self.templates_sha256().to_owned(),
             agent_sha256: self.agent_sha256().to_owned(),
             agent_parts: self.agent.as_ref().map_or(0, |build| build.parts),
+            allow_losses: self.allows_losses,
         })
     }
 
@@ -97,6 +119,7 @@ impl FleetConfig {
     /// Returns one line for each setting, template or build that differs in `new`.
     pub(crate) fn changes_to(&self, new: &Self) -> Vec<String> {
         let mut changes = changed_settings(&self.network, &new.network);
+        changes.extend(self.servers.changes_to(&new.servers));
         let old_files = self.templates().map(|set| set.files.as_slice()).unwrap_or_default();
         let new_files = new.templates().map(|set| set.files.as_slice()).unwrap_or_default();
         for file in new_files {

@@ -1,22 +1,22 @@
 //! The `network.traffic_intercept` part of the site file.
 
-use fleet::network::{TrafficIntercept, overlap};
-use ipnet::IpNet;
+use fleet::network::{Claim, Claims, Holder, TrafficIntercept};
 use traffic::limits::MAX_DEVICE_NAME;
 
 use super::{section::Section, single::ipv4_prefix};
 
 /// `None` if something is missing, which is recorded. `taken` are the site's other prefixes.
-pub(super) fn read(section: &Section<'_>, mut taken: Vec<IpNet>) -> Option<TrafficIntercept> {
+pub(super) fn read(section: &Section<'_>, mut taken: Claims) -> Option<TrafficIntercept> {
     let prefixes = ["vtep_prefix", "bridge_prefix"];
     let devices = ["host_bridge", "host_bridge_port", "vf_bridge", "vf_bridge_port"];
     section.only(&[&prefixes[..], &devices, &["vf_bridge_sf", "public_prefixes"]].concat());
     let [vteps, bridge_prefix] = prefixes.map(|key| {
         let prefix = ipv4_prefix(section, key)?;
-        if let Some(other) = taken.iter().find(|other| overlap(other, &prefix)) {
+        let pool = Claim::new(prefix, Holder::Pool { field: key });
+        if let Some(other) = taken.rival_of(&pool).and_then(Claim::prefix) {
             section.fault(key, format_args!("overlaps with {other}"));
         }
-        taken.push(prefix);
+        taken.insert(pool);
         Some(prefix)
     });
     if bridge_prefix.is_some_and(|prefix| prefix.hosts().nth(2).is_none()) {

@@ -20,12 +20,12 @@ about: |
 
   - Pools or route servers in [special-purpose ranges](../vpcs.md#limits), and IPv6 route servers. The same holds for
     `bridge_prefix`, which may be link-local.
-  - A route, DHCP or boot server within a pool or a VPC.
-  - Anycast or public prefixes that overlap the admin network, loopbacks, gateways' endpoints or a route server.
+  - An address, prefix or number that [has another holder](../claims.md), such as a server within a pool or a VPC, or an
+    anycast prefix that contains a service.
   - The reserved AS numbers 23456, 65535 and 4294967295, also within `asn_pool`. `asn` or `tenant_host_asn` within `asn_pool`,
     and `tenant_host_asn` equal to `asn`.
   - A route target with both numbers above 65535, including `datacenter_asn` with the highest VNI. An exported target whose
-    number is `site_global_vpc_vni` or a routed `admin.vpc_vni`. A common target whose number is the VNI of a routed VPC.
+    number is `site_global_vpc_vni` or a routed `admin.vpc_vni`.
   - A `leaf_session_password` with spaces or more than 80 bytes.
   - An `mtu` above 9166, which leaves no room for VXLAN.
   - Lists that exceed [a DPU's limit](../templates.md#limits).
@@ -59,6 +59,9 @@ sections:
   - [vpc_isolation, "`mutual`, `open`", "`mutual`", "Whether VPCs are isolated from each other."]
   - [virtualization, "`etv`, `fnn`", "`etv`", "Type of the admin network, and of VPCs that name none: bridged (`etv`) or routed (`fnn`)."]
   - [min_dpu_functioning_links, integer, "the agent's", "Uplinks that a DPU needs; see [BgpPeeringTor](../alerts.md#bgppeeringtor)."]
+  - [nameservers, list of addresses, "", "Up to 8 [name servers](../site-servers.md) for hosts, BMCs and DPUs. They are added to `services`."]
+  - [ntp_servers, list of addresses, "", "Up to 8 time servers, in the same way."]
+  - [controllers, list of URLs, "each DPU's `controller`", "[Where DPUs call the controller](../site-servers.md#move-the-controller) and its standbys."]
   - [dhcp_servers, list of addresses, "", "DHCP servers of the site, for agents that relay."]
   - [boot_url, URL, "the agent's", "What hosts boot from, by DHCP. At most 255 bytes."]
   - [domain, domain name, "`site.internal`", "Domain of host names. At most 189 bytes."]
@@ -74,7 +77,8 @@ sections:
   - [require_dpu_policy, truth value, "`true`", "A DPU whose [policy file](../dpu.md#what-the-agent-does-besides-nvues-file) is not installed gets no tenant."]
   - [password_on_all_dpus, truth value, "`true`", "DPUs use `fnn.leaf_session_password` also while their hosts' networks are bridged."]
   - [max_group_rules, 1 to 1000000, "`3200`", "Most rules of security groups on a DPU. A group counts once for each port that has it."]
-  - [max_host_routes, 1 to 1000000, "`256`", "A host that announces more routes of one family loses its BGP session."]
+  - [max_host_routes, 1 to 1000000, "`256`", "A host that announces more routes of one family loses its BGP session, and can open it again within a minute."]
+  - [automatic_walls, truth value, "`true` with `services`", "The controller rolls out [walls](../claims.md#walls) round the site's machines by itself. Off on a site from before 0.5.0."]
 - title: network.admin
   at: [network.admin]
   about: "The network of hosts without a tenant. With `virtualization: fnn`, it needs `vni`, `vpc_vni` and `svi`."
@@ -117,7 +121,7 @@ sections:
   - [common_internal_route_target, route target, "", "Every VPC exports to it."]
   - [additional_route_target_imports, list of route targets, "", "Every VPC imports them."]
   - [tenant_host_asn, AS number, any, "AS number of hosts that speak BGP with their DPU."]
-  - [site_global_vpc_vni, integer, "", "A VNI that all VPCs use in EVPN instead of their own."]
+  - [site_global_vpc_vni, integer, "", "A VNI that all VPCs use in EVPN instead of their own. A DPU can then have only one routed VPC."]
   - [leaf_session_password, text, "", "Password of the BGP sessions with the top-of-rack switches."]
   - [routing_profile, "[profile](#routing-profiles)", "", "For VPCs that name no profile."]
   - [routing_profiles, "[profiles](#routing-profiles) by name", "", "For `sitectl vpc create --routing-profile`."]
@@ -228,7 +232,7 @@ sections:
   at: [attestation]
   about: With this, the controller [measures boots](../measured-boot.md).
   keys:
-  - [bundles, list, "", "Up to 1,000 [bundles](#bundles)."]
+  - [bundles, list, "", "Up to 1,000 [bundles](#bundles). A change needs no restart."]
   - [cas, list, "", "Files with CAs of TPM makers, PEM or DER, relative to the site file. With any, one has to vouch for each TPM."]
 - title: Bundles
   at: ["attestation.bundles[]"]

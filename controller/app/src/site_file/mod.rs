@@ -14,6 +14,7 @@ mod measured_boot;
 mod network;
 mod new_addresses;
 mod section;
+mod servers;
 mod services;
 mod single;
 mod skus;
@@ -23,17 +24,23 @@ mod written;
 
 use std::path::Path;
 
-use fleet::network::SiteNetwork;
+use fleet::network::{SiteNetwork, SiteServers};
 use proto::site::HostSpec;
 use rules::StatePath;
 
-use self::document::{Document, directory, read_document, read_file};
+use self::{
+    document::{Document, directory, read_document, read_file},
+    section::Section,
+};
 
 pub use bmc_url::{canonical as canonical_bmc_url, has_odd_address as has_odd_bmc_address};
 pub use document::SiteFileError;
 pub use group::read_security_group;
 pub use host_spec::{SpecFault, check_entries, check_hosts, is_expected};
-pub use new_addresses::check_new_addresses;
+pub use new_addresses::{check_new_addresses, check_new_addresses_beside};
+
+const PARTS: [&str; 7] = ["network", "hosts", "bmc", "skus", "infiniband", "attestation", "validation"];
+const SHAPE: &str = "a site file is a mapping of `network` and `hosts`";
 
 /// Content of a site file.
 #[derive(Debug, Clone, PartialEq)]
@@ -52,6 +59,18 @@ pub struct SiteFile {
     pub validation: Option<Vec<types::validation::Test>>,
 }
 
+/// A site file, with the parts that [`SiteFile`] has no fields for.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct WholeSiteFile {
+    /// The networks, hosts and other parts.
+    pub file: SiteFile,
+    /// The servers that `network` names.
+    pub servers: SiteServers,
+    /// Values that can be read, but may not mean what their author thinks.
+    pub ambiguities: Option<SiteFileError>,
+}
+
 impl SiteFile {
     /// Reads a site file.
     ///
@@ -67,7 +86,15 @@ impl SiteFile {
     /// # Errors
     /// All errors.
     pub fn read_with_ambiguities(path: &Path) -> Result<(Self, Option<SiteFileError>), SiteFileError> {
-        read_file(path, Self::document).map(|document| (document.content, document.ambiguities))
+        Self::read_whole(path).map(|whole| (whole.file, whole.ambiguities))
+    }
+
+    /// Reads a site file with its servers and its ambiguous values.
+    ///
+    /// # Errors
+    /// All errors.
+    pub fn read_whole(path: &Path) -> Result<WholeSiteFile, SiteFileError> {
+        read_file(path, Self::whole)
     }
 
     /// Reads the hosts of a site file in order to add them.
@@ -96,7 +123,7 @@ impl SiteFile {
     /// # Errors
     /// All errors.
     pub fn parse(file: &str, text: &str) -> Result<Self, SiteFileError> {
-        Self::document(file, text).map(|document| document.content)
+        Self::whole(file, text).map(|whole| whole.file)
     }
 
     /// Reads only `network` of a site file, so that no file or command that its hosts name is touched. An ambiguous value
@@ -105,17 +132,40 @@ impl SiteFile {
     /// # Errors
     /// All errors in it.
     pub fn parse_network(file: &str, text: &str) -> Result<Option<SiteNetwork>, SiteFileError> {
-        let document = read_document(file, text, "a site file is a mapping of `network` and `hosts`", |root, _| {
-            root.only(&["network", "hosts", "bmc", "skus", "infiniband", "attestation", "validation"]);
-            root.section("network").and_then(|section| network::read(&section))
+        Self::parse_network_and_servers(file, text).map(|(network, _)| network)
+    }
+
+    /// Reads like [`Self::parse_network`], and also returns the servers that `network` names.
+    ///
+    /// # Errors
+    /// All errors in it.
+    pub fn parse_network_and_servers(
+        file: &str,
+        text: &str,
+    ) -> Result<(Option<SiteNetwork>, SiteServers), SiteFileError> {
+        let document = read_document(file, text, SHAPE, |root, _| {
+            root.only(&PARTS);
+            network_and_servers(root)
         })?;
         document.ambiguities.map_or(Ok(document.content), Err)
     }
 
-    fn document(file: &str, text: &str) -> Result<Document<Self>, SiteFileError> {
-        read_document(file, text, "a site file is a mapping of `network` and `hosts`", |root, faults| {
-            root.only(&["network", "hosts", "bmc", "skus", "infiniband", "attestation", "validation"]);
-            let network = root.section("network").and_then(|section| network::read(&section));
+    /// Reads only `attestation` of a site file, so that no file or command that its hosts name is touched. An ambiguous
+    /// value is an error.
+    pub(crate) fn read_attestation(path: &Path) -> Result<Option<types::measured_boot::Policy>, SiteFileError> {
+        let document = read_file(path, |file, text| {
+            read_document(file, text, SHAPE, |root, _| {
+                root.only(&PARTS);
+                measured_boot::read(root, directory(file))
+            })
+        })?;
+        document.ambiguities.map_or(Ok(document.content), Err)
+    }
+
+    fn whole(file: &str, text: &str) -> Result<WholeSiteFile, SiteFileError> {
+        let document = read_document(file, text, SHAPE, |root, faults| {
+            root.only(&PARTS);
+            let (network, servers) = network_and_servers(root);
             let specs = hosts::read(root, directory(file));
             if let Err(wrong) = check_hosts(&specs, &StatePath::default()) {
                 for mut fault in wrong {
@@ -128,7 +178,17 @@ impl SiteFile {
             let skus = skus::read(root);
             let attestation = measured_boot::read(root, directory(file));
             let validation = validation::read(root, &skus);
-            Self { network, hosts: specs, skus, infiniband: infiniband::read(root), attestation, validation }
-        })
+            let infiniband = infiniband::read(root);
+            (Self { network, hosts: specs, skus, infiniband, attestation, validation }, servers)
+        })?;
+        let Document { content: (file, servers), ambiguities } = document;
+        Ok(WholeSiteFile { file, servers, ambiguities })
     }
+}
+
+fn network_and_servers(root: &Section<'_>) -> (Option<SiteNetwork>, SiteServers) {
+    let Some(section) = root.section("network") else { return (None, SiteServers::default()) };
+    let mut network = network::read(&section);
+    let servers = servers::read(&section, network.as_mut());
+    (network, servers)
 }

@@ -4,7 +4,10 @@ use std::{net::IpAddr, ops::RangeInclusive};
 
 use fleet::{
     Virtualization,
-    network::{AdminSegment, Isolation, RoutedVpcs, RoutingProfile, Safeguards, SiteNetwork, is_host_address, overlap},
+    network::{
+        AdminSegment, Claim, Claims, Holder, Isolation, RoutedVpcs, RoutingProfile, Safeguards, SiteNetwork,
+        is_host_address,
+    },
 };
 use ipnet::IpNet;
 use traffic::limits::{MAX_VLAN, MAX_VNI};
@@ -39,6 +42,9 @@ pub(super) fn read(section: &Section<'_>) -> Option<SiteNetwork> {
         "virtualization",
         "min_dpu_functioning_links",
         "dhcp_servers",
+        "nameservers",
+        "ntp_servers",
+        "controllers",
         "boot_url",
         "domain",
         "mtu",
@@ -76,19 +82,13 @@ pub(super) fn read(section: &Section<'_>) -> Option<SiteNetwork> {
             section.fault("admin", "needs vni, vpc_vni and svi if virtualization is fnn");
         }
     }
-    check_prefixes(section, loopbacks, admin.as_ref(), routed.as_ref(), &route_servers);
+    let mut claims = check_prefixes(section, loopbacks, admin.as_ref(), routed.as_ref(), &route_servers);
     check_numbers(section, vnis.as_ref(), vlans.as_ref(), admin.as_ref(), routed.as_ref());
-    let own = [loopbacks, admin.as_ref().map(|admin| admin.prefix), routed.as_ref().map(|routed| routed.vrf_loopbacks)];
-    let taken = own.into_iter().flatten().chain(route_servers.iter().copied().map(IpNet::from)).collect();
-    let intercept = section.section("traffic_intercept").and_then(|section| intercept::read(&section, taken));
-    let pools = [
-        ("loopback_prefix", loopbacks),
-        ("admin.prefix", admin.as_ref().map(|admin| admin.prefix)),
-        ("fnn.vrf_loopback_prefix", routed.as_ref().map(|routed| routed.vrf_loopbacks)),
-        ("traffic_intercept.vtep_prefix", intercept.as_ref().map(|intercept| intercept.vteps)),
-    ];
-    let pools: Vec<_> = pools.into_iter().filter_map(|(key, prefix)| Some((key, prefix?))).collect();
-    let services = services::read(section, &pools, &route_servers);
+    let intercept = section.section("traffic_intercept").and_then(|section| intercept::read(&section, claims.clone()));
+    if let Some(intercept) = &intercept {
+        claims.insert(Claim::new(intercept.vteps, Holder::Pool { field: "traffic_intercept.vtep_prefix" }));
+    }
+    let services = services::read(section, &claims, &route_servers);
     let safeguards = section.section("safeguards").map(|section| safeguards(&section)).unwrap_or_default();
     Some(SiteNetwork {
         asn: asn?,
@@ -117,39 +117,48 @@ pub(super) fn read(section: &Section<'_>) -> Option<SiteNetwork> {
 }
 
 fn safeguards(section: &Section<'_>) -> Safeguards {
-    section.only(&["require_dpu_policy", "password_on_all_dpus", "max_group_rules", "max_host_routes"]);
+    section.only(&[
+        "require_dpu_policy",
+        "password_on_all_dpus",
+        "max_group_rules",
+        "max_host_routes",
+        "automatic_walls",
+    ]);
     let limit = |key| within(section, key, section.value(key), 1..=1_000_000);
     let mut safeguards = Safeguards::default();
     safeguards.require_dpu_policy = section.value("require_dpu_policy");
+    safeguards.automatic_walls = section.value("automatic_walls");
     safeguards.password_on_all_dpus = section.value("password_on_all_dpus");
     (safeguards.max_group_rules, safeguards.max_host_routes) = (limit("max_group_rules"), limit("max_host_routes"));
     safeguards
 }
 
-/// Records prefixes that overlap, whose addresses would be assigned twice.
+/// Records prefixes that overlap, whose addresses would be assigned twice. Returns the claims of all.
 fn check_prefixes(
     section: &Section<'_>,
     loopbacks: Option<IpNet>,
     admin: Option<&AdminSegment>,
     routed: Option<&RoutedVpcs>,
     route_servers: &[IpAddr],
-) {
-    let admin = admin.map(|admin| admin.prefix);
+) -> Claims {
+    let mut claims: Claims =
+        route_servers.iter().filter_map(|server| Claim::of_server("route_servers", *server, None)).collect();
+    claims.extend(admin.map(|admin| Claim::new(admin.prefix, Holder::Pool { field: "admin.prefix" })));
     let vrf_loopbacks = routed.map(|routed| routed.vrf_loopbacks);
-    let own = [("loopback_prefix", loopbacks), ("fnn.vrf_loopback_prefix", vrf_loopbacks)];
-    for (key, prefix) in own.into_iter().filter_map(|(key, prefix)| Some((key, prefix?))) {
-        if let Some(admin) = admin.filter(|admin| overlap(admin, &prefix)) {
-            section.fault(key, format_args!("overlaps with the admin prefix {admin}"));
+    for (field, prefix) in [("loopback_prefix", loopbacks), ("fnn.vrf_loopback_prefix", vrf_loopbacks)] {
+        let Some(prefix) = prefix else { continue };
+        let pool = Claim::new(prefix, Holder::Pool { field });
+        for rival in claims.on(pool.resource).filter(|rival| rival.excludes(&pool)) {
+            let fault = match rival.holder {
+                Holder::Server { .. } => "has the address of the route server",
+                Holder::Pool { field: "admin.prefix" } => "overlaps with the admin prefix",
+                _ => "overlaps with the loopback prefix",
+            };
+            section.fault(field, format_args!("{fault} {}", rival.resource));
         }
-        if let Some(server) = route_servers.iter().find(|server| prefix.contains(*server)) {
-            section.fault(key, format_args!("has the address of the route server {server}"));
-        }
+        claims.insert(pool);
     }
-    if let (Some(loopbacks), Some(vrf_loopbacks)) = (loopbacks, vrf_loopbacks)
-        && overlap(&loopbacks, &vrf_loopbacks)
-    {
-        section.fault("fnn.vrf_loopback_prefix", format_args!("overlaps with the loopback prefix {loopbacks}"));
-    }
+    claims
 }
 
 /// Records numbers that are already used for something else.

@@ -1,11 +1,16 @@
 //! Addresses of machines that are well-formed, but cannot work. Only those that the site does not have yet are
 //! refused, so that it still starts.
 
-use fleet::{DPU_MAC, MachineAddress, NewHost, SiteCache, addresses_of, addresses_of_host, network::SiteNetwork};
+use std::cell::LazyCell;
+
+use fleet::{
+    DPU_MAC, MachineAddress, NewHost, SiteCache, addresses_of, addresses_of_host,
+    network::{Claim, Claims, Holder, SiteNetwork},
+};
 
 use super::{bmc_url::has_odd_address, host_spec::SpecFault};
 
-/// Refuses new MAC addresses that no port can have, and new BMCs at addresses that the site gives to hosts and DPUs.
+/// Refuses new MAC addresses that no port can have, and new BMCs at addresses that have another holder.
 ///
 /// # Errors
 /// All of them.
@@ -14,14 +19,27 @@ pub fn check_new_addresses(
     network: Option<&SiteNetwork>,
     known: &SiteCache,
 ) -> Result<(), Vec<SpecFault>> {
-    let (pools, mut faults) = (network.map(SiteNetwork::address_pools).unwrap_or_default(), Vec::new());
+    check_new_addresses_beside(hosts, network, known, &[])
+}
+
+/// Is like [`check_new_addresses`], with claims that the cache does not know of. A BMC among them is not new.
+///
+/// # Errors
+/// All of them.
+pub fn check_new_addresses_beside(
+    hosts: &[NewHost],
+    network: Option<&SiteNetwork>,
+    known: &SiteCache,
+    others: &[Claim],
+) -> Result<(), Vec<SpecFault>> {
+    let claims = LazyCell::new(|| Claims::of_site(network, known, others));
+    let mut faults = Vec::new();
     let cause = |address: &MachineAddress| match address {
         MachineAddress::Mac(mac) => (!is_of_one_port(mac))
             .then(|| format!("`{mac}` is a multicast, broadcast or all-zero address, which no port has")),
         MachineAddress::Bmc(_) => {
-            let address = address.ip()?;
-            let (field, pool) = pools.iter().find(|(_, pool)| pool.contains(&address))?;
-            Some(format!("{address} is in network.{field} {pool}, so a host or DPU would get it, too"))
+            let address = address.ip().filter(|address| !address.is_loopback())?;
+            why_taken(&claims, &Claim::new(address, Holder::Bmc { machine: String::new() }))
         }
     };
     for (place, host) in hosts.iter().enumerate() {
@@ -49,6 +67,19 @@ pub fn check_new_addresses(
         }
     }
     if faults.is_empty() { Ok(()) } else { Err(faults) }
+}
+
+/// Says why a BMC cannot have its address, unless the site has stored a BMC there.
+fn why_taken(claims: &Claims, bmc: &Claim) -> Option<String> {
+    let address = bmc.resource;
+    let rival = claims.rival_of(bmc)?;
+    if claims.on(address).any(|claim| matches!(claim.holder, Holder::Bmc { .. })) {
+        return None;
+    }
+    Some(match rival.holder {
+        Holder::Pool { .. } => format!("{address} is in network.{rival}, so a host or DPU would get it, too"),
+        _ => format!("{address} is in {rival}, so a tenant's host could have it, too"),
+    })
 }
 
 /// The lowest bit of the first byte marks a group address.

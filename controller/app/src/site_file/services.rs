@@ -4,7 +4,7 @@ use std::net::IpAddr;
 
 use fleet::{
     SecurityRule,
-    network::{BGP, overlap, parse_rule},
+    network::{BGP, Claim, Claims, Holder, parse_rule},
 };
 use ipnet::IpNet;
 use proto::site;
@@ -19,12 +19,8 @@ const MAX_SERVICES: usize = 64;
 const MAX_RULES: usize = 2 * MAX_SERVICES;
 
 /// The services as rules that permit them; `None` if the key is absent. Errors are recorded. `pools` are the prefixes
-/// whose addresses the site gives to hosts and DPUs, with their keys.
-pub(super) fn read(
-    network: &Section<'_>,
-    pools: &[(&str, IpNet)],
-    route_servers: &[IpAddr],
-) -> Option<Vec<SecurityRule>> {
+/// whose addresses the site gives to hosts and DPUs.
+pub(super) fn read(network: &Section<'_>, pools: &Claims, route_servers: &[IpAddr]) -> Option<Vec<SecurityRule>> {
     let listed = network.sections(LIST);
     if listed.len() > MAX_SERVICES {
         network.fault(LIST, format_args!("has {} entries, more than {MAX_SERVICES}", listed.len()));
@@ -49,7 +45,7 @@ fn opens_bgp(service: &SecurityRule, at: IpAddr) -> bool {
     service.packets().contains(&session)
 }
 
-fn service(section: &Section<'_>, pools: &[(&str, IpNet)]) -> Option<Vec<SecurityRule>> {
+fn service(section: &Section<'_>, pools: &Claims) -> Option<Vec<SecurityRule>> {
     section.only(&["name", "address", "protocol", "ports"]);
     let (name, address) = (section.required::<String>("name"), section.required::<String>("address")?);
     let Ok(prefix) = address
@@ -66,8 +62,8 @@ fn service(section: &Section<'_>, pools: &[(&str, IpNet)]) -> Option<Vec<Securit
             .fault("address", format_args!("{address} has host bits: write {one} for one address, or {all} for all"));
     } else if prefix.prefix_len() == 0 {
         section.fault("address", format_args!("{address} would open all that the isolation policy blocks"));
-    } else if let Some((key, pool)) = pools.iter().find(|(_, pool)| overlap(pool, &prefix)) {
-        section.fault("address", format_args!("{address} overlaps with {key} {pool}, which no tenant may reach"));
+    } else if let Some(pool) = pools.rival_of(&Claim::new(prefix, Holder::Service { name: String::new() })) {
+        section.fault("address", format_args!("{address} overlaps with {pool}, which no tenant may reach"));
     }
     let ports = section.one_or_more("ports").join(",");
     // E.g. from a variable that was not set.

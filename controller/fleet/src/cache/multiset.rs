@@ -28,6 +28,11 @@ impl<T: Ord + Copy> Multiset<T> {
         }
     }
 
+    /// Returns each value once, in order.
+    pub(super) fn values(&self) -> Vec<T> {
+        self.0.keys().copied().collect()
+    }
+
     pub(super) fn least(&self) -> Option<T> {
         self.0.keys().next().copied()
     }

@@ -191,6 +191,11 @@ impl SiteCache {
         self.read().bmcs.has_between(prefix.network(), prefix.broadcast())
     }
 
+    /// Returns the addresses of the BMCs of all hosts and DPUs, in order.
+    pub fn bmc_addresses(&self) -> Vec<IpAddr> {
+        self.read().bmcs.values()
+    }
+
     /// The records of all hosts, in any order. Their DPUs' last reports can be older than they are.
     pub fn all(&self) -> Vec<Arc<HostRecord>> {
         self.read().records.values().cloned().collect()
@@ -338,6 +343,12 @@ impl SiteCache {
     pub fn hosts_with_fenced_dpus(&self) -> Vec<Arc<HostRecord>> {
         let known = self.read();
         known.with_fenced_dpu.iter().filter_map(|host| known.records.get(host).cloned()).collect()
+    }
+
+    /// Returns the records of the hosts that were granted a slot for an update or for periodic work, in any order.
+    pub fn hosts_with_update_slots(&self) -> Vec<Arc<HostRecord>> {
+        let known = self.read();
+        known.with_update_slot.keys().filter_map(|host| known.records.get(host).cloned()).collect()
     }
 
     /// Ids of all hosts.

@@ -11,7 +11,7 @@ use ipnet::{IpNet, Ipv4Net};
 use serde::{Deserialize, Deserializer, de::Error as _};
 use types::{Address, Prefix, Seconds};
 
-use crate::network::{SiteNetwork, overlap};
+use crate::network::{Claim, Claims, Holder, SiteNetwork, overlap};
 
 /// DHCP for BMCs and DPUs, by a Kea server on the controller's machine.
 #[derive(Debug, Clone, PartialEq, Deserialize)]
@@ -22,10 +22,10 @@ pub struct ManagementDhcp {
     /// The management networks, as tables with `prefix` and optionally `gateway`, `relays` and `range`. At least one is
     /// required.
     pub subnets: Vec<ManagementSubnet>,
-    /// DNS servers for the clients.
+    /// DNS servers for the clients, instead of the site file's `network.nameservers`.
     #[serde(deserialize_with = "addresses")]
     pub dns_servers: Vec<Ipv4Addr>,
-    /// NTP servers for the clients.
+    /// NTP servers for the clients, instead of the site file's `network.ntp_servers`.
     #[serde(deserialize_with = "addresses")]
     pub ntp_servers: Vec<Ipv4Addr>,
     /// What ARM machines load by UEFI HTTP boot, on a site that installs its DPUs with a boot server of its own.
@@ -112,11 +112,21 @@ impl ManagementDhcp {
     /// # Errors
     /// The first overlap.
     pub fn check_pools(&self, site: &SiteNetwork) -> Result<(), String> {
-        let mut pools = site.address_pools().into_iter();
-        let overlap = pools.find_map(|(name, pool)| Some((name, pool, self.overlapping(pool)?)));
-        overlap.map_or(Ok(()), |(name, pool, own)| {
-            Err(format!("management_dhcp.subnets: {own} overlaps network.{name} of the site file ({pool})"))
-        })
+        let subnets: Claims = self.subnet_claims().collect();
+        for (field, pool) in site.address_pools() {
+            if let Some(subnet) = subnets.rival_of(&Claim::new(pool, Holder::Pool { field })) {
+                let own = subnet.resource;
+                return Err(format!(
+                    "management_dhcp.subnets: {own} overlaps network.{field} of the site file ({pool})"
+                ));
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the claims on the management networks.
+    pub fn subnet_claims(&self) -> impl Iterator<Item = Claim> {
+        self.subnets.iter().map(|subnet| Claim::new(IpNet::from(subnet.prefix), Holder::Management))
     }
 
     /// Kea has another working directory, so its paths become absolute.

@@ -32,6 +32,8 @@ use types::read_document;
 
 use self::error::{MAX_BYTES, read_fault};
 
+use crate::network::Claim;
+
 pub use boot::{Boot, ServerUrl};
 pub use command::{CommandFault, password_from};
 pub use consoles::ConsoleSettings;
@@ -246,6 +248,31 @@ impl Default for Config {
 }
 
 impl Config {
+    /// Returns what these settings claim: the controller's addresses, and the management networks with their servers.
+    #[must_use]
+    pub fn claims(&self) -> Vec<Claim> {
+        let api_port = Some(self.listen.port());
+        let mut claims = Vec::from_iter(Claim::of_server("listen", self.listen.ip(), api_port));
+        if let Some(boot) = &self.boot {
+            let at = |field, url: &ServerUrl, port| Claim::of_server(field, url.address()?, port);
+            claims.extend(at("boot.url", &boot.url, Some(boot.url.port())));
+            claims.extend(match &boot.controller_url {
+                Some(url) => at("boot.controller_url", url, Some(url.port())),
+                None => at("boot.controller_url", &boot.url, api_port),
+            });
+        }
+        if let Some(dhcp) = &self.management_dhcp {
+            claims.extend(dhcp.subnet_claims());
+            for server in &dhcp.dns_servers {
+                claims.extend(Claim::of_name_server("management_dhcp.dns_servers", (*server).into()));
+            }
+            for server in &dhcp.ntp_servers {
+                claims.extend(Claim::of_time_server("management_dhcp.ntp_servers", (*server).into()));
+            }
+        }
+        claims
+    }
+
     /// Reads a file. Relative paths in it are relative to the file's directory.
     ///
     /// # Errors

@@ -83,6 +83,7 @@ pub fn desired_interfaces(
     faults.extend(shared_ports(&desired));
     faults.extend(mixed_dpus(&desired, vpcs));
     faults.extend(shared_vlans(&desired, vpcs));
+    faults.extend(shared_vnis(site, &desired, vpcs));
     faults.extend(without_ipv4(&desired, vpcs, host));
     let boots = |one: &DesiredInterface| (one.dpu_position, one.function) == (0, PortFunction::Physical);
     let is_valid = faults.is_empty() && !desired.is_empty() && dpus.contains(&0);
@@ -372,6 +373,17 @@ fn mixed_dpus(desired: &[(usize, DesiredInterface)], vpcs: &[Vpc]) -> Vec<Interf
     let kind = |one: &DesiredInterface| find(vpcs, one.prefix).map(|(vpc, _)| vpc.virtualization);
     let differ = |one: &DesiredInterface, other: &DesiredInterface| kind(one) != kind(other);
     excluded(desired, differ, "bridged and routed VPCs cannot share a DPU")
+}
+
+/// Interfaces whose VRF would have the VNI of another VRF on their DPU. Each comes after its place in the config.
+#[must_use]
+pub fn shared_vnis(site: &SiteNetwork, desired: &[(usize, DesiredInterface)], vpcs: &[Vpc]) -> Vec<InterfaceFault> {
+    let share =
+        |one: &DesiredInterface, other: &DesiredInterface| match (find(vpcs, one.prefix), find(vpcs, other.prefix)) {
+            (Some((one, _)), Some((other, _))) => site.vni_shared_by(one, other).is_some(),
+            _ => false,
+        };
+    excluded(desired, share, "two routed VPCs cannot share a DPU on this site: both would get `site_global_vpc_vni`")
 }
 
 /// Bridged interfaces with a prefix that another one on their DPU has: they would be in one VLAN, in which DHCP on the

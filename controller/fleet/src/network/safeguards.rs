@@ -16,6 +16,10 @@ pub struct Safeguards {
     pub max_group_rules: Option<u32>,
     /// Most routes of one family that a host may announce in a session.
     pub max_host_routes: Option<u32>,
+    /// The controller rolls out walls round the site's machines by itself. If it is `None`, the site's age decides.
+    // It is left out if unset, so that stored settings keep their digest.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub automatic_walls: Option<bool>,
 }
 
 impl Safeguards {
@@ -32,6 +36,7 @@ impl Safeguards {
             // NICo's 200 rules for a group, on each of 16 ports.
             max_group_rules: self.max_group_rules.or(Some(3_200)),
             max_host_routes: self.max_host_routes.or(Some(256)),
+            automatic_walls: self.automatic_walls,
         }
     }
 

@@ -8,11 +8,14 @@ use ipnet::IpNet;
 use traffic::limits::{MAX_BGP_PASSWORD, MAX_RULES, reserved_asn, route_target_fits, special_purpose};
 
 use super::{
-    prefixes::overlap,
-    settings::{RouteTarget, RoutedVpcs, RoutingProfile, SiteNetwork},
+    claim::{Claim, Holder},
+    settings::{RouteTarget, RoutedVpcs, SiteNetwork},
     walls::address_in,
 };
-use crate::records::{Virtualization, Vpc, VpcPrefix};
+use crate::{
+    cache::Networks,
+    records::{Instance, InstanceInterface, UpdateStage, Virtualization, Vpc},
+};
 
 /// An uplink carries 9216 bytes, of which VXLAN takes 50.
 const MAX_TUNNELLED_MTU: u32 = 9166;
@@ -21,6 +24,14 @@ impl SiteNetwork {
     /// Each value that cannot work, as `field: cause`, with the field as it is named within `network`.
     #[must_use]
     pub fn unworkable_values(&self) -> Vec<String> {
+        let mut faults = self.invalid_values();
+        faults.extend(self.claims().overlaps().iter().map(ToString::to_string));
+        faults
+    }
+
+    /// Returns those of [`Self::unworkable_values`] that are not overlaps in the table of claims.
+    #[must_use]
+    pub fn invalid_values(&self) -> Vec<String> {
         let mut faults = self.unworkable_addresses();
         faults.extend(reserved_asn(&(self.asn..=self.asn)).map(|asn| format!("asn: {asn} is a reserved AS number")));
         if let Some(routed) = &self.routed {
@@ -43,22 +54,39 @@ impl SiteNetwork {
     /// Values that collide with a VPC, in the same form.
     #[must_use]
     pub fn collisions_with(&self, vpc: &Vpc) -> Vec<String> {
-        let (name, mut faults) = (&vpc.name, Vec::new());
-        for (field, server) in self.servers() {
-            let mut nets = vpc.live_prefixes().flat_map(VpcPrefix::nets);
-            if let Some(net) = nets.find(|net| net.contains(&server)) {
-                faults.push(format!("{field}: {server} is in {net} of VPC `{name}`"));
+        self.claims().overlaps_with(&vpc.claims(self.datacenter_asn)).iter().map(ToString::to_string).collect()
+    }
+
+    /// Returns the VNI that the VRFs of two VPCs would both claim on one DPU. FRR gives a VNI to only one VRF.
+    pub(super) fn vni_shared_by(&self, one: &Vpc, other: &Vpc) -> Option<u32> {
+        let are_routed = [one, other].iter().all(|vpc| vpc.virtualization == Virtualization::Fnn);
+        if one.id == other.id || !are_routed {
+            return None;
+        }
+        self.routed.as_ref()?.site_global_vpc_vni
+    }
+
+    /// Returns the fault, as `field: cause`, if a DPU of this instance has or is to have two VRFs with one VNI.
+    #[must_use]
+    pub fn shared_vni_of(&self, instance: &Instance, networks: &Networks) -> Option<String> {
+        let in_one_config = |interfaces: &[InstanceInterface]| {
+            let ports = || interfaces.iter().filter_map(|port| Some((port.dpu_position, networks.vpc(port.vpc)?)));
+            for (dpu, one) in ports() {
+                for (other_dpu, other) in ports() {
+                    if dpu == other_dpu
+                        && let Some(vni) = self.vni_shared_by(one, other)
+                    {
+                        return Some(format!(
+                            "fnn.site_global_vpc_vni: VPCs `{}` and `{}` both get {vni} on a DPU of instance {}",
+                            one.name, other.name, instance.id
+                        ));
+                    }
+                }
             }
-        }
-        let common = self.routed.as_ref().and_then(|routed| routed.common_internal);
-        if vpc.virtualization == Virtualization::Fnn && common.is_some_and(|target| target.vni == vpc.vni) {
-            faults.push(format!(
-                "fnn.common_internal_route_target: {} is the VNI of VPC `{name}`, which would import the routes of all \
-                 routed VPCs",
-                vpc.vni
-            ));
-        }
-        faults
+            None
+        };
+        let requested = instance.network_update.as_ref().filter(|update| update.stage == UpdateStage::Requested);
+        in_one_config(&instance.interfaces).or_else(|| in_one_config(&requested?.interfaces))
     }
 
     /// The servers that the settings name by address, each with its field.
@@ -90,19 +118,8 @@ impl SiteNetwork {
             faults.push(format!("route_servers: {server} cannot be reached from the DPUs' loopbacks, which are IPv4"));
         }
         for (field, server) in self.servers() {
-            // The DPUs themselves can serve DHCP.
-            let is_dpus =
-                field != "route_servers" && [Some(self.admin.gateway), self.admin.svi].contains(&Some(server));
-            if let Some((pool, prefix)) = pools.iter().find(|(_, prefix)| prefix.contains(&server) && !is_dpus) {
-                faults.push(format!("{field}: {server} is in {pool} {prefix}, so a host or DPU would get it, too"));
-            }
             if field != "route_servers" && (server.is_unspecified() || server.is_multicast() && server.is_ipv4()) {
                 faults.push(format!("{field}: {server} is not the address of a server"));
-            }
-        }
-        for (field, prefix) in self.announced_prefixes() {
-            if let Some((own, what)) = self.infrastructure().find(|(own, _)| overlap(own, &prefix)) {
-                faults.push(format!("{field}: {prefix} would let hosts announce {own}, {what}"));
             }
         }
         faults
@@ -111,23 +128,9 @@ impl SiteNetwork {
     /// A prefix that hosts may announce, and that has addresses of the admin network. Stored settings can have one.
     #[must_use]
     pub fn tenant_prefix_on_admin_network(&self) -> Option<IpNet> {
-        let mut prefixes = self.announced_prefixes().into_iter().map(|(_, prefix)| prefix);
-        prefixes.find(|prefix| overlap(&self.admin.prefix, prefix))
-    }
-
-    /// What hosts may announce into the routing table that DPUs use themselves.
-    fn announced_prefixes(&self) -> Vec<(String, IpNet)> {
-        let of = |field: &str, prefixes: &[IpNet]| prefixes.iter().map(|one| (field.to_owned(), *one)).collect();
-        let mut all: Vec<(String, IpNet)> = of("anycast_site_prefixes", &self.anycast_site_prefixes);
-        for intercept in self.intercept.iter() {
-            all.extend(of("traffic_intercept.public_prefixes", &intercept.public_prefixes));
-        }
-        for (at, profile) in self.routed.iter().flat_map(profiles) {
-            if profile.leak_host_routes || profile.leak_communities {
-                all.extend(of(&format!("{at}.allowed_anycast_prefixes"), &profile.anycast_prefixes));
-            }
-        }
-        all
+        let claims = self.claims();
+        let mut on_admin_network = claims.on(self.admin.prefix.into());
+        on_admin_network.find(|claim| matches!(claim.holder, Holder::Anycast { .. })).and_then(Claim::prefix)
     }
 
     fn unworkable_asns(&self, routed: &RoutedVpcs) -> Vec<String> {
@@ -159,7 +162,7 @@ impl SiteNetwork {
             ("fnn.common_internal_route_target".to_owned(), routed.common_internal.as_slice(), true),
             ("fnn.additional_route_target_imports".to_owned(), routed.additional_imports.as_slice(), false),
         ];
-        for (at, profile) in profiles(routed) {
+        for (at, profile) in routed.all_profiles() {
             lists.push((format!("{at}.route_target_imports"), profile.imports.as_slice(), false));
             lists.push((format!("{at}.route_targets_on_exports"), profile.exports.as_slice(), true));
         }
@@ -181,7 +184,7 @@ impl SiteNetwork {
     /// The field that adds most to the lists of a DPU.
     #[must_use]
     pub fn longest_list(&self) -> &'static str {
-        let of_profiles = self.routed.iter().flat_map(profiles);
+        let of_profiles = self.routed.iter().flat_map(RoutedVpcs::all_profiles);
         let of_profiles = of_profiles.map(|(_, one)| one.anycast_prefixes.len() + one.accepted_leaks.len());
         let lists = [
             ("fnn", of_profiles.max().unwrap_or_default()),
@@ -193,13 +196,6 @@ impl SiteNetwork {
         ];
         lists.into_iter().max_by_key(|(_, length)| *length).map_or("", |(field, _)| field)
     }
-}
-
-/// All routing profiles, each with its field.
-fn profiles(routed: &RoutedVpcs) -> impl Iterator<Item = (String, &RoutingProfile)> {
-    let named = routed.profiles.iter();
-    let named = named.map(|(name, profile)| (format!("fnn.routing_profiles.{}", name.escape_default()), profile));
-    [("fnn.routing_profile".to_owned(), &routed.profile)].into_iter().chain(named)
 }
 
 /// The message has no part of the password.

@@ -70,9 +70,14 @@ impl SiteNetwork {
             .collect()
     }
 
-    fn is_behind_walls(&self, address: IpAddr) -> bool {
+    /// Returns all prefixes that the isolation policy blocks.
+    pub(super) fn closed_prefixes(&self) -> impl Iterator<Item = IpNet> {
         let listed = self.closed_fabric().iter().chain(&self.deny_prefixes).copied();
-        listed.chain(self.infrastructure().map(|(prefix, _)| prefix)).any(|prefix| prefix.contains(&address))
+        listed.chain(self.infrastructure().map(|(prefix, _)| prefix))
+    }
+
+    fn is_behind_walls(&self, address: IpAddr) -> bool {
+        self.closed_prefixes().any(|prefix| prefix.contains(&address))
     }
 
     fn is_service(&self, address: IpAddr) -> bool {
@@ -128,4 +133,9 @@ fn opens(rule: &SecurityRule) -> bool {
 #[must_use]
 pub fn address_in(url: &str) -> Option<IpAddr> {
     url::Url::parse(url).ok()?.host_str()?.trim_matches(['[', ']']).parse().ok()
+}
+
+/// Returns the port of a URL, or that of its scheme.
+pub(super) fn port_in(url: &str) -> Option<u16> {
+    url::Url::parse(url).ok()?.port_or_known_default()
 }

@@ -9,17 +9,18 @@ use std::{
     str::FromStr,
 };
 
-use fleet::network::overlap;
+use fleet::network::{Claim, Claims, Holder};
 use types::{HostName, Prefix};
 
+use super::server::Server;
 use crate::{failure::Failure, terminal};
 
 #[derive(clap::Args)]
 #[command(next_help_heading = "A whole site")]
 pub(super) struct Options {
-    /// IPv4 address at which hosts, DPUs and operators reach the controller; without it, an example for this machine
+    /// IPv4 address, name or NAME=ADDRESS of the controller; without it, an example for this machine
     #[arg(long)]
-    address: Option<Ipv4Addr>,
+    address: Option<Server>,
     /// AS number of the DPUs
     #[arg(long, requires = "address")]
     asn: Option<NonZeroU32>,
@@ -39,12 +40,12 @@ pub(super) struct Options {
 /// What a site can do without, or has a default for.
 #[derive(clap::Args)]
 pub(super) struct More {
-    /// Name servers
+    /// Name servers; a name is looked up once
     #[arg(long, requires = "address", value_delimiter = ',', value_name = "ADDRESS")]
-    pub(super) dns: Vec<Ipv4Addr>,
-    /// Time servers
+    pub(super) dns: Vec<Server>,
+    /// Time servers; a name is looked up once
     #[arg(long, requires = "address", value_delimiter = ',', value_name = "ADDRESS")]
-    pub(super) ntp: Vec<Ipv4Addr>,
+    pub(super) ntp: Vec<Server>,
     /// EVPN route servers; without any, the top-of-rack switches carry EVPN
     #[arg(long, requires = "address", value_delimiter = ',', value_name = "ADDRESS")]
     pub(super) route_servers: Vec<Ipv4Addr>,
@@ -54,6 +55,9 @@ pub(super) struct More {
     /// Interface of this machine at which their DHCP requests arrive
     #[arg(long, requires = "management_prefix", value_name = "NAME")]
     pub(super) management_interface: Option<String>,
+    /// Other networks of the site that tenants must not reach, such as those of BMCs, switches and servers
+    #[arg(long, requires = "address", value_delimiter = ',', value_name = "PREFIX")]
+    pub(super) site_prefixes: Vec<Prefix>,
     /// The site installs its DPUs in another way
     #[arg(long, requires = "address")]
     pub(super) external_dpu_install: bool,
@@ -70,6 +74,8 @@ pub(super) struct More {
 
 pub(super) struct Answers {
     pub(super) address: Ipv4Addr,
+    /// DPUs and operators call the controller by this name, or by its address if it has none.
+    pub(super) host: String,
     pub(super) asn: NonZeroU32,
     pub(super) admin: Prefix,
     pub(super) loopback: Prefix,
@@ -99,21 +105,22 @@ const MANAGEMENT: &str = "--management-prefix";
 /// The site's prefixes so far, by their options.
 struct Prefixes {
     address: Ipv4Addr,
-    taken: Vec<(&'static str, Prefix)>,
+    taken: Claims,
 }
 
 impl Prefixes {
     /// Adds a prefix, or says why it does not fit.
     fn take(&mut self, option: &'static str, prefix: Prefix) -> Result<Prefix, String> {
         let net = prefix.net();
-        if let Some((other, _)) = self.taken.iter().find(|(_, other)| overlap(&net, &other.net())) {
-            Err(format!("{option} overlaps {other}"))
+        let claim = Claim::new(net, Holder::Pool { field: option });
+        if let Some(other) = self.taken.rival_of(&claim) {
+            Err(format!("{option} overlaps {}", other.holder))
         } else if option != MANAGEMENT && net.contains(&IpAddr::from(self.address)) {
             Err(format!("--address is in {option}, whose addresses the controller hands out"))
         } else if option == LOOPBACK && net.hosts().nth(1).is_none() {
             Err(format!("{option} needs an address for each DPU, and has only one"))
         } else {
-            self.taken.push((option, prefix));
+            self.taken.insert(claim);
             Ok(prefix)
         }
     }
@@ -141,10 +148,12 @@ impl Options {
     /// `None` without an address. Whoever gives that as an option is asked only for what cannot be left out.
     pub(super) fn complete(self) -> Result<Option<Answers>, Failure> {
         let (mut more, asks_all) = (self.more, self.address.is_none());
-        let first = "IPv4 address of the controller (none for an example that serves only this machine)";
-        let Some(address) = (if asks_all { ask(first)?.pop() } else { self.address }) else { return Ok(None) };
+        let first = "IPv4 address or name of the controller (none for an example that serves only this machine)";
+        let Some(Server { name, address }) = (if asks_all { ask(first)?.pop() } else { self.address }) else {
+            return Ok(None);
+        };
         let asn = needed(self.asn, "--asn", "AS number of the DPUs, in digits")?;
-        let mut prefixes = Prefixes { address, taken: Vec::new() };
+        let mut prefixes = Prefixes { address, taken: Claims::default() };
         let admin = prefixes.needed(self.admin_prefix, ADMIN, "Prefix for hosts without a tenant")?;
         let loopback = prefixes.needed(self.loopback_prefix, LOOPBACK, "Prefix with an address for each DPU")?;
         let tenants = prefixes.needed(self.tenant_prefix, TENANTS, "Prefix that holds all VPCs")?;
@@ -162,7 +171,17 @@ impl Options {
             let question = "Interface at which their DHCP requests arrive";
             more.management_interface = Some(needed(more.management_interface, "--management-interface", question)?);
         }
-        Ok(Some(Answers { address, asn, admin, loopback, tenants, more }))
+        if more.site_prefixes.is_empty() && (asks_all || more.management_prefix.is_none()) {
+            more.site_prefixes = ask("Other networks that tenants must not reach, such as those of BMCs and switches")?;
+        }
+        if let Some(prefix) = more.site_prefixes.iter().find(|prefix| prefix.net().prefix_len() == 0) {
+            return Err(unfit(format_args!("--site-prefixes: {prefix} would close every address to tenants")));
+        }
+        if name.is_some() && more.management_prefix.is_some() && more.dns.is_empty() {
+            return Err(unfit("DPUs need --dns to find the controller by its name"));
+        }
+        let host = name.unwrap_or_else(|| address.to_string());
+        Ok(Some(Answers { address, host, asn, admin, loopback, tenants, more }))
     }
 }
 

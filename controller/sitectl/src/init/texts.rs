@@ -48,24 +48,26 @@ pub(super) fn settings(Answers { address, more, .. }: &Answers, state: &Path) ->
         text.extend(DPU_FILES.map(|(key, name)| format!("{key} = {}\n", path(&format!("dpu/{name}")))));
     }
     if let Some(prefix) = more.management_prefix {
-        let (interfaces, dns, ntp) = (list(&more.management_interface), list(&more.dns), list(&more.ntp));
-        text += &format!("\n[management_dhcp]\ninterfaces = {interfaces}\ndns_servers = {dns}\nntp_servers = {ntp}\n");
+        let interfaces = list(&more.management_interface);
+        text += &format!("\n[management_dhcp]\ninterfaces = {interfaces}\n");
         text += &format!("\n[[management_dhcp.subnets]]\nprefix = \"{prefix}\"\n");
         text.extend(prefix.net().hosts().next().map(|gateway| format!("gateway = \"{gateway}\"\n")));
     }
     text
 }
 
-pub(super) fn site_file(Answers { address, asn, admin, loopback, tenants, more }: &Answers) -> String {
-    let walled = [admin, loopback, tenants].into_iter().chain(&more.management_prefix).map(ToString::to_string);
-    let is_walled =
-        more.management_prefix.is_some_and(|prefix| prefix.net().contains(&std::net::IpAddr::from(*address)));
-    let walled = list(walled.chain((!is_walled).then(|| format!("{address}/32"))));
-    let servers = |name: &'static str, servers: &[std::net::Ipv4Addr], how: &'static str| -> String {
-        let line = |(number, server)| format!("    - {{name: {name}{number}, address: {server}, {how}}}\n");
-        (1..).zip(servers).map(line).collect()
-    };
-    let (dns, ntp) = (servers("dns", &more.dns, "ports: 53"), servers("ntp", &more.ntp, "protocol: udp, ports: 123"));
+pub(super) fn site_file(Answers { address, host, asn, admin, loopback, tenants, more }: &Answers) -> String {
+    let networks = [admin, loopback, tenants].into_iter().chain(&more.management_prefix).chain(&more.site_prefixes);
+    let mut walled: Vec<_> = networks.map(|prefix| prefix.net()).collect();
+    for server in [address].into_iter().chain(more.dns.iter().chain(&more.ntp).map(|server| &server.address)) {
+        let server = std::net::IpAddr::from(*server);
+        if !walled.iter().any(|prefix| prefix.contains(&server)) {
+            walled.push(server.into());
+        }
+    }
+    let walled = list(walled);
+    let dns = list(more.dns.iter().map(|server| server.address));
+    let ntp = list(more.ntp.iter().map(|server| server.address));
     let route_servers = list(&more.route_servers);
     format!(
         "# The site's networks; docs/reference/site-file.md has all keys. Add hosts with `sitectl host add`.
@@ -76,24 +78,26 @@ network:
   vni_pool: {{first: 10000, last: 19999}}
   vlan_pool: {{first: 100, last: 3999}}
   route_servers: {route_servers}
+  # These reach the DPUs by `sitectl rollout apply --site-file`; see docs/site-servers.md.
+  controllers: [\"https://{host}:1079\"]
+  nameservers: {dns}
+  ntp_servers: {ntp}
   min_dpu_functioning_links: 2
-  # Tenants reach nothing in these but their own VPC, and the services below.
+  # Tenants reach nothing in these but their own VPC, the name and time servers, and the services below.
   site_fabric_prefixes: {walled}
   services:
     - {{name: boot, address: {address}, protocol: tcp, ports: 8080}}
     - {{name: controller, address: {address}, protocol: tcp, ports: 1079}}
-{dns}{ntp}"
+"
     )
 }
 
 /// The agent's settings for all DPUs.
-pub(super) fn agent(Answers { address, more, .. }: &Answers) -> String {
+pub(super) fn agent(Answers { host, more, .. }: &Answers) -> String {
     let line = |line: &str| match line.split_once(" = ").map_or(line, |(key, _)| key) {
-        "controller" => format!("controller = \"https://{address}:1079\"\n"),
-        "nameservers" => format!("nameservers = {}\n", list(&more.dns)),
-        "ntp_servers" => format!("ntp_servers = {}\n", list(&more.ntp)),
-        "provisioning_server" => format!("provisioning_server = \"{address}\"\n"),
-        "machine_id" => String::new(),
+        "controller" if more.external_dpu_install => format!("controller = \"https://{host}:1079\"\n"),
+        // The installation adds the first two, and the controller names its boot service.
+        "controller" | "machine_id" | "provisioning_server" => String::new(),
         comment if comment.contains("yours") => String::new(),
         _ => format!("{line}\n"),
     };

@@ -15,7 +15,7 @@ use super::{
     examples::{CONFIG, RULES, SITE_FILE},
     texts::{self, DPU_FILES, KEA_ACCESS, PACKAGED},
 };
-use crate::{failure::Failure, output::Format, pki};
+use crate::{failure::Failure, output::Format, pki, terminal};
 
 const PACKAGE_STATE: &str = "/var/lib/site-controller";
 const UEFI_PASSWORD: &str = "uefi-password";
@@ -52,8 +52,16 @@ pub(super) fn run(dir: &Path, answers: &Answers, format: Format) -> Result<Strin
     fs::create_dir_all(dir).map_err(failed)?;
     rustix::fs::access(dir, rustix::fs::Access::WRITE_OK).map_err(|error| failed(error.into()))?;
     let more = &answers.more;
-    pki::create_site(keys, more.name.as_str(), answers.address.to_string(), more.operator.as_str())?;
+    let mut hosts = vec![answers.host.clone(), answers.address.to_string()];
+    hosts.dedup();
+    pki::create_site(keys, more.name.as_str(), hosts, more.operator.as_str())?;
     write(dir, state, keys, files).map_err(failed)?;
+    if more.management_prefix.is_none() && more.site_prefixes.is_empty() {
+        terminal::warn(
+            "no --site-prefixes: the controller closes the BMCs that it learns of, but tenants reach your switches and \
+             DPUs' management ports until `site_fabric_prefixes` in the site file has their networks",
+        );
+    }
 
     let quoted = |path: &Path| shlex::try_quote(&path.to_string_lossy()).unwrap_or_default().into_owned();
     let key = |name: &str| quoted(&keys.join(name));
@@ -76,10 +84,11 @@ pub(super) fn run(dir: &Path, answers: &Answers, format: Format) -> Result<Strin
     let controller = format!("{user}site-controller --config {}", quoted(&dir.join(CONFIG)));
     steps.extend([format!("{controller} check-config"), format!("{controller} init")]);
     steps.push(if is_packaged { "systemctl enable --now site-controller".to_owned() } else { controller });
-    let (address, operator) = (answers.address, &more.operator);
+    let host = &answers.host;
+    let operator = &more.operator;
     let (ca, cert, own) = (key("ca.pem"), key(&format!("{operator}.pem")), key(&format!("{operator}.key")));
     steps.push(format!(
-        "export SITECTL_CONTROLLER=https://{address}:1079 SITECTL_CA={ca} SITECTL_CERT={cert} SITECTL_KEY={own}"
+        "export SITECTL_CONTROLLER=https://{host}:1079 SITECTL_CA={ca} SITECTL_CERT={cert} SITECTL_KEY={own}"
     ));
     let [config, site_file, rules] = [CONFIG, SITE_FILE, RULES].map(|name| dir.join(name));
     format.answer(&json!({ "config": config, "site_file": site_file, "rules": rules, "pki": keys, "steps": steps }), |_| {

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use app::Trouble;
 use maud::{Markup, html};
+use proto::site::ClaimFinding;
 use rules::StatePath;
 use serde::Serialize;
 use tonic::Status;
@@ -33,6 +34,8 @@ pub(super) struct Attention {
     hosts: u64,
     hosts_by_urgency: BTreeMap<Urgency, u64>,
     groups: Vec<Group>,
+    /// The findings of the table of claims, which are about the site rather than a host.
+    claim_findings: Vec<ClaimFinding>,
     /// `from` of the next page: of groups, or of hosts if only one group matches.
     next: String,
     #[serde(skip)]
@@ -106,7 +109,9 @@ pub(super) async fn load(sources: &PageSources, filters: Filters) -> Result<Atte
         hosts: hosts.iter().skip(first_host).take(listed).map(|host| (*host).clone()).collect(),
     });
     let (hosts, groups) = (found.iter().map(|(_, hosts)| hosts.len() as u64).sum(), groups.collect());
-    Ok(Attention { hosts, hosts_by_urgency, groups, next, filters, at: census.at })
+    let claim_findings =
+        sources.site.ops().last_claim_findings().map(|found| found.findings.clone()).unwrap_or_default();
+    Ok(Attention { hosts, claim_findings, hosts_by_urgency, groups, next, filters, at: census.at })
 }
 
 impl View for Attention {
@@ -125,6 +130,7 @@ impl View for Attention {
             .any(|name| !self.filters.get(name).is_empty());
         html! {
             (filter_form("/attention", &self.filters, &fields))
+            @for finding in &self.claim_findings { p.notice.bad { (finding.message) ": " (finding.remedy) } }
             @match (self.hosts, is_filtered) {
                 (0, false) => { p.notice.good.verdict { "No host needs attention." } }
                 (number, false) => { p { (hosts(number)) " in all." } }

@@ -32,7 +32,16 @@ async fn a_plan_says_what_changes_and_who_gains_or_loses_a_way() {
             "loses: VPC `blue`",
         ),
         ((SERVERS, &more("deny_prefixes: [8.0.0.0/8]")), false, "addresses such as 8.0.0.0: all traffic"),
-        ((SERVERS, &more("anycast_site_prefixes: [192.0.2.0/25]")), true, "send from, the addresses of VPC `blue`"),
+        (
+            (SERVERS, &more("anycast_site_prefixes: [192.0.2.0/25]")),
+            false,
+            "fault: network.anycast_site_prefixes: 192.0.2.0/25",
+        ),
+        (
+            ("anycast_prefixes: [203.0.113.0/24]", "anycast_prefixes: [192.0.2.0/25]"),
+            true,
+            "send from, the addresses of VPC `blue`",
+        ),
         (
             (SERVERS, &more("policy_overrides: [{direction: ingress, action: permit, protocol: any}]")),
             false,

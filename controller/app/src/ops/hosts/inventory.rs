@@ -2,23 +2,24 @@
 
 use std::collections::HashMap;
 
-use fleet::{FindingId, Host, HostRecord, Labels, NewHost};
+use fleet::{FindingId, Host, HostRecord, Labels, NewHost, network::Claim};
 use proto::site;
 use store::{Added, DeletedHost, ExpectedHost, Store};
 use types::Timestamp;
 
 use crate::{
-    bmc_identity::move_warnings,
+    bmc_identity::{GivenPasswords, move_warnings, withhold_passwords},
     inventory::{
         AddedHosts, Correction, ExpectedEntries, add_hosts_in, complete_known, corrections, description_of,
         expect_hosts_in, plan_expected, plan_hosts, state_hint, undone_by,
     },
+    network::claims_of_expected_hosts,
     ops::{
         caller::{Caller, Permission},
         context::Operations,
         error::{OpError, invalid},
     },
-    site_file::{SiteFile, check_entries, check_new_addresses},
+    site_file::{SiteFile, check_entries, check_new_addresses_beside},
 };
 
 /// Limit for hosts in one request.
@@ -33,7 +34,11 @@ fn missing_logins(host: &NewHost) -> Option<String> {
 }
 
 /// Returns the warnings about the logins of BMCs, each with its host's name.
-async fn login_warnings(hosts: &[NewHost], store: &Store) -> Result<Vec<(String, String)>, OpError> {
+async fn login_warnings(
+    hosts: &[NewHost],
+    given: &GivenPasswords<'_>,
+    store: &Store,
+) -> Result<Vec<(String, String)>, OpError> {
     let site = store.cached().await?;
     let mut tx = store.read().await?;
     let mut all = Vec::new();
@@ -42,7 +47,7 @@ async fn login_warnings(hosts: &[NewHost], store: &Store) -> Result<Vec<(String,
         if site.host(&host.id).is_some_and(|record| record.finding(&host.id, FindingId::LOGINS_DELETED).is_some()) {
             continue;
         }
-        let mut warnings = move_warnings(&mut tx, &site, host).await?;
+        let mut warnings = move_warnings(&mut tx, &site, host, given).await?;
         warnings.extend(missing_logins(host));
         if !warnings.is_empty() {
             all.push((host.name.clone(), warnings.join("; ")));
@@ -66,7 +71,9 @@ impl Operations {
     pub async fn add_hosts(&self, caller: &Caller, specs: &[site::HostSpec]) -> Result<AddedHosts, OpError> {
         caller.require(Permission::Operate)?;
         let (hosts, expected) = self.check_descriptions(specs).await?;
-        self.add_checked(caller, &hosts, &expected).await
+        let added = self.add_checked(caller, &hosts, &expected, &GivenPasswords::of(specs)).await?;
+        self.ask_for_walls(specs);
+        Ok(added)
     }
 
     /// [`Self::add_hosts`], with a warning for each correction that the site file will undo, and for BMCs without a login.
@@ -78,12 +85,15 @@ impl Operations {
         caller.require(Permission::Operate)?;
         let (hosts, expected) = self.check_descriptions(specs).await?;
         let corrected = corrections(&self.store, &hosts, &expected).await?;
-        let of_logins = login_warnings(&hosts, &self.store).await?;
-        let AddedHosts { added, changed, unchanged } = self.add_checked(caller, &hosts, &expected).await?;
+        let of_logins = login_warnings(&hosts, &GivenPasswords::of(specs), &self.store).await?;
+        let of_walls = self.open_bmc_warnings(specs).await?;
+        let AddedHosts { added, changed, unchanged } =
+            self.add_checked(caller, &hosts, &expected, &GivenPasswords::of(specs)).await?;
+        self.ask_for_walls(specs);
         let undone = self.undone_by_site_file(&corrected).await;
         let named = |Correction { name, .. }: &Correction| Some(format!("{name}: {}", undone.get(name)?));
         let of_logins = of_logins.into_iter().map(|(name, warning)| format!("{name}: {warning}"));
-        let warnings = corrected.iter().filter_map(named).chain(of_logins).collect();
+        let warnings = corrected.iter().filter_map(named).chain(of_logins).chain(of_walls).collect();
         Ok(site::AddHostsResponse { added, changed, unchanged, warnings })
     }
 
@@ -118,6 +128,7 @@ impl Operations {
         caller: &Caller,
         hosts: &[NewHost],
         expected: &[site::HostSpec],
+        given: &GivenPasswords<'_>,
     ) -> Result<AddedHosts, OpError> {
         // Nothing is written if these are refused.
         plan_expected(&self.store, expected).await?;
@@ -131,6 +142,7 @@ impl Operations {
             refuse_deleted(&tx.deleted_hosts().await?, hosts)?;
         }
         let active = self.queries.rules().current();
+        withhold_passwords(&mut tx, &site, hosts, given).await?;
         let mut counts =
             add_hosts_in(changes, (tx, site), Some(&rules_of), active.purposes(), network, hosts, Timestamp::now())
                 .await?;
@@ -146,11 +158,12 @@ impl Operations {
         let (hosts, expected) = self.check_descriptions(specs).await?;
         let rules_of = |record: &HostRecord| self.queries.rules().of(record);
         let of_hosts = plan_hosts(&rules_of, &self.store, &hosts).await?;
+        let of_walls = self.open_bmc_warnings(specs).await?;
         let of_expected = plan_expected(&self.store, &expected).await?;
         let corrected = corrections(&self.store, &hosts, &expected).await?;
         let undone = self.undone_by_site_file(&corrected).await;
         let fields: HashMap<String, _> = corrected.into_iter().map(|one| (one.name, one.changes)).collect();
-        let of_logins = HashMap::from_iter(login_warnings(&hosts, &self.store).await?);
+        let of_logins = HashMap::from_iter(login_warnings(&hosts, &GivenPasswords::of(specs), &self.store).await?);
         let line = |name: String, serial, change, expected| {
             let change = match change {
                 Added::New => "add",
@@ -165,7 +178,15 @@ impl Operations {
             hosts.into_iter().zip(of_hosts).map(|(host, change)| line(host.name, host.bmc.serial, change, false));
         let expected =
             expected.into_iter().zip(of_expected).map(|(spec, change)| line(spec.name, spec.serial, change, true));
-        Ok(hosts.chain(expected).collect())
+        let mut plans: Vec<site::HostPlan> = hosts.chain(expected).collect();
+        let first_open =
+            specs.iter().find(|spec| !of_walls.is_empty() && self.has_open_bmc(std::slice::from_ref(spec)));
+        if let Some(spec) = first_open
+            && let Some(plan) = plans.iter_mut().find(|plan| plan.name.eq_ignore_ascii_case(&spec.name))
+        {
+            plan.warnings.extend(of_walls);
+        }
+        Ok(plans)
     }
 
     /// The hosts and the expected hosts of descriptions that the site can take.
@@ -180,8 +201,14 @@ impl Operations {
         let known = self.store.cached().await?;
         let specs = complete_known(specs, &known);
         let hosts = check_entries(&specs, rules.initial()).map_err(|errors| invalid_entries(&errors))?;
-        check_new_addresses(&hosts, self.rollouts.network().as_deref(), &known)
-            .map_err(|errors| invalid_entries(&errors))?;
+        let mut claims = self.rollouts.claims_of_settings();
+        let network = self.rollouts.network();
+        let check = |claims: &[Claim]| check_new_addresses_beside(&hosts, network.as_deref(), &known, claims);
+        // Expected hosts can only excuse an address, so they are not read for each host that discovery finds.
+        if check(&claims).is_err() {
+            claims.extend(claims_of_expected_hosts(&mut self.store.read().await?).await?);
+            check(&claims).map_err(|errors| invalid_entries(&errors))?;
+        }
         if let Some(host) = hosts.iter().find(|host| !rules.has_state(&host.state)) {
             let hint = state_hint(&rules, host.state.as_str());
             let error = format!("host `{}`: the rules have no state `{}` to start in{hint}", host.name, host.state);

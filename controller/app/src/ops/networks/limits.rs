@@ -4,7 +4,7 @@ use fleet::{
     HostRecord, Instance, InstanceInterface, PortFunction, Used, Vpc, VpcId,
     network::{
         DesiredInterface, Excess, InterfaceFault, NetworkSizes, SiteNetwork, address_in, desired_interfaces,
-        missing_functions,
+        missing_functions, shared_vnis,
     },
 };
 use proto::forge;
@@ -29,6 +29,12 @@ impl Operations {
     ) -> Result<Vec<DesiredInterface>, DetailedError> {
         let site = self.active_network()?;
         let wanted = desired_interfaces(&site, network, vpcs, tenant.as_str(), host).map_err(invalid_interfaces)?;
+        if let Some(target) = self.rollouts.fleet.view().and_then(|view| view.target.clone()) {
+            let shared = shared_vnis(&target.network, &Vec::from_iter(wanted.iter().cloned().enumerate()), vpcs);
+            if !shared.is_empty() {
+                return Err(invalid_interfaces(shared));
+            }
+        }
         // A host boots by the first port of its primary DPU.
         let boots_by = wanted.iter().find(|one| one.dpu_position == 0 && one.function == PortFunction::Physical);
         let vpc = boots_by

@@ -1,13 +1,12 @@
 //! Creates, finds, deletes and peers VPCs, and adds and deletes their segments.
 
-use fleet::{Networks, SiteCache, Virtualization, Vpc, VpcId, VpcPrefix};
+use fleet::{Networks, Virtualization, Vpc, VpcId, VpcPrefix, network::Holder};
 use ipnet::IpNet;
 use proto::site;
 use store::{StoreError, Tx};
 use types::Timestamp;
 
 use crate::{
-    bmc_keys::machines_of,
     network::{
         VpcError, create_segment, create_vpc, delete_segment, delete_vpc, free_prefix, peer_vpcs, set_source_check,
     },
@@ -88,19 +87,17 @@ impl Operations {
             MAX_OF_TENANT,
             "prefixes in its VPCs",
         )?;
-        let check_unmanaged = |prefixes: &[IpNet]| {
-            self.check_no_management_network_in(prefixes).and_then(|()| check_no_bmc_in(prefixes, &cache))
-        };
+        let holder = Holder::vpc(&name, tenant.as_str(), virtualization);
+        let of_site = self.own_claims(&mut tx, &cache).await?;
         if prefixes.is_empty() {
-            let is_usable = |prefix| check_unmanaged(&[prefix]).is_ok();
+            let is_usable = |prefix| of_site.leaves_free(prefix, &holder);
             let found = free_prefix(&mut tx, site, virtualization, &blocks, is_usable).await?;
             prefixes.push(found.ok_or_else(|| match blocks.iter().any(|block| block.addr().is_ipv4()) {
                 true => OpError::Exhausted("prefixes: the tenant's blocks have no free /24: give a prefix".to_owned()),
                 false => invalid("prefixes", format!("must be 1 to {MAX_PREFIXES}, as the tenant has no IPv4 block")),
             })?);
         }
-        check_blocks(&mut tx, caller, tenant, &prefixes).await?;
-        check_unmanaged(&prefixes).map_err(|error| caller.tenant().map_or(error, |_| prefix_in_use()))?;
+        check_blocks(&mut tx, caller, tenant, &holder, &prefixes).await?;
         let created =
             create_vpc(&mut tx, site, &name, tenant.as_str(), virtualization, &prefixes, Timestamp::now()).await;
         let mut vpc = created.map_err(|error| told(caller, error))?;
@@ -116,17 +113,10 @@ impl Operations {
             vpc.source_check = false;
         }
         self.check_fits_rollout(&vpc)?;
+        of_site.check_free(&prefixes, &holder).map_err(|error| caller.tenant().map_or(error, |_| prefix_in_use()))?;
         tx.describe(format!("created VPC {}", vpc.name));
         tx.commit().await?;
         Ok(Vpc { name: request.name.clone(), ..vpc })
-    }
-
-    /// Refuses prefixes from which an instance would get an address that DHCP gives to BMCs and DPUs.
-    fn check_no_management_network_in(&self, prefixes: &[IpNet]) -> Result<(), OpError> {
-        let overlap = |prefix: &IpNet| Some((*prefix, self.management().dhcp()?.overlapping(*prefix)?));
-        prefixes.iter().find_map(overlap).map_or(Ok(()), |(prefix, own)| {
-            Err(OpError::AlreadyExists(format!("prefix {prefix} overlaps with the management network {own}")))
-        })
     }
 
     /// Begins or ends the peering of two VPCs.
@@ -181,8 +171,7 @@ impl Operations {
         let (site, name) = (&*self.active_network()?, &request.name);
         check_network_name(name)?;
         let prefixes = parse_prefixes(&request.prefixes)?;
-        self.check_no_management_network_in(&prefixes)?;
-        check_no_bmc_in(&prefixes, &*self.store.cached().await?)?;
+        let cache = self.store.cached().await?;
         let nets = match prefixes[..] {
             [only] => (only, None),
             [v4 @ IpNet::V4(_), v6 @ IpNet::V6(_)] | [v6 @ IpNet::V6(_), v4 @ IpNet::V4(_)] => (v4, Some(v6)),
@@ -193,9 +182,10 @@ impl Operations {
         if vpc.prefixes.len() >= MAX_PREFIXES {
             return Err(invalid("vpc", format!("has {MAX_PREFIXES} prefixes and segments already")));
         }
-        check_blocks(&mut tx, caller, &TenantName::new(&vpc.tenant), &prefixes).await?;
+        check_blocks(&mut tx, caller, &TenantName::new(&vpc.tenant), &vpc.holder(), &prefixes).await?;
         let segment = create_segment(&mut tx, site, &vpc, name, nets, Timestamp::now()).await?;
         self.check_fits_rollout(&Vpc { prefixes: vec![segment.clone()], ..vpc.clone() })?;
+        self.own_claims(&mut tx, &cache).await?.check_free(&prefixes, &vpc.holder())?;
         self.check_change_of(&mut tx, "prefixes", &[vpc.peers.as_slice(), &[vpc.id]].concat()).await?;
         tx.describe(format!("added segment {name} to VPC {}", vpc.name));
         tx.commit().await?;
@@ -230,23 +220,6 @@ fn check_network_name(name: &str) -> Result<(), OpError> {
     check_name("name", name)?;
     let is_id = name.parse::<VpcId>().is_ok_and(|id| id.to_string() == name);
     if is_id { Err(invalid("name", "has the form of an id, which would stand for another network")) } else { Ok(()) }
-}
-
-/// Refuses prefixes from which an instance would get the address of a BMC.
-fn check_no_bmc_in(prefixes: &[IpNet], site: &SiteCache) -> Result<(), OpError> {
-    // Only a refusal needs a look at the hosts, for the name.
-    if !prefixes.iter().any(|prefix| site.has_bmc_in(*prefix)) {
-        return Ok(());
-    }
-    for record in site.all() {
-        for (_, name, bmc) in machines_of(&record) {
-            let address = fleet::network::address_in(&bmc.url).filter(|address| !address.is_loopback());
-            if let Some(prefix) = address.and_then(|address| prefixes.iter().find(|one| one.contains(&address))) {
-                return Err(OpError::AlreadyExists(format!("prefix {prefix} overlaps with the BMC of {name}")));
-            }
-        }
-    }
-    Ok(())
 }
 
 fn parse_prefixes(texts: &[String]) -> Result<Vec<IpNet>, OpError> {

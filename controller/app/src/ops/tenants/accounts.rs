@@ -2,7 +2,11 @@
 
 use std::collections::{BTreeMap, HashMap};
 
-use fleet::{Instance, SiteCache, Tenant, Used, hardware::HardwareSummary, network::overlap};
+use fleet::{
+    Instance, SiteCache, Tenant, Used,
+    hardware::HardwareSummary,
+    network::{Claim, Claims, Holder},
+};
 use ipnet::IpNet;
 use proto::tenants;
 use store::Tx;
@@ -15,6 +19,7 @@ use crate::ops::{
     detailed_error::{DetailedError, field_error, invalid_field},
     error::OpError,
     fields::{check_name, check_version_of_change, required_text},
+    networks::claims::OwnClaims,
     paging::{Page, page_token_error},
     reason::Reason,
     tenant_name::{ScopedName, TenantName},
@@ -44,7 +49,8 @@ impl Operations {
             return Err(error.because(Reason::NameTaken));
         }
         set_quota(&mut tenant, request.quota)?;
-        add_blocks(&mut tx, &mut tenant, "blocks", &request.blocks).await?;
+        let of_site = self.own_claims(&mut tx, &site).await?;
+        add_blocks(&mut tx, &of_site, &mut tenant, "blocks", &request.blocks).await?;
         tx.put_tenant(&tenant).await?;
         tx.describe(format!("created tenant {}", describe(&tenant)));
         tx.commit().await?;
@@ -62,7 +68,8 @@ impl Operations {
         let mut tx = self.begin(caller).await?;
         let mut tenant = stored_tenant(&mut tx, &request.tenant).await?;
         let before = tenant.clone();
-        let edited = edit_tenant(&mut tx, &mut tenant, &request).await;
+        let of_site = self.own_claims(&mut tx, &site).await?;
+        let edited = edit_tenant(&mut tx, &of_site, &mut tenant, &request).await;
         // An outdated version can be why the edit has failed, so it is reported first.
         let is_change = edited.is_err() || tenant != before;
         check_version_of_change(&request.version, tenant.version, is_change)?;
@@ -198,6 +205,7 @@ pub(in crate::ops) async fn check_blocks(
     tx: &mut Tx,
     caller: &Caller,
     tenant: &TenantName,
+    vpc: &Holder,
     prefixes: &[IpNet],
 ) -> Result<(), DetailedError> {
     if caller.tenant().is_some() {
@@ -206,19 +214,22 @@ pub(in crate::ops) async fn check_blocks(
         return outside
             .map_or(Ok(()), |it| Err(invalid_field("prefixes", format!("{it} is outside the tenant's blocks"))));
     }
-    let mut others = tx.tenants().await?;
-    others.retain(|other| !tenant.is(&other.name));
-    prefixes.iter().try_for_each(|prefix| check_in_no_block("prefixes", prefix, &others))
+    let blocks: Claims = tx.tenants().await?.iter().flat_map(Tenant::claims).collect();
+    for prefix in prefixes {
+        if let Some(rival) = blocks.rival_of(&Claim::new(*prefix, vpc.clone())) {
+            return Err(taken("prefixes", *prefix, rival));
+        }
+    }
+    Ok(())
 }
 
-fn check_in_no_block(field: &str, prefix: &IpNet, tenants: &[Tenant]) -> Result<(), DetailedError> {
-    let mut blocks = tenants.iter().flat_map(|tenant| tenant.blocks.iter().map(move |block| (block, &tenant.name)));
-    let Some((block, name)) = blocks.find(|(block, _)| overlap(block, prefix)) else { return Ok(()) };
-    Err(field_error(
-        OpError::AlreadyExists,
-        field,
-        format!("{prefix} overlaps with the block {block} of tenant `{name}`"),
-    ))
+/// Returns the error for a prefix that has another holder.
+fn taken(field: &str, prefix: IpNet, rival: &Claim) -> DetailedError {
+    let with = match &rival.holder {
+        Holder::Vpc { name, tenant, .. } => format!("VPC `{name}` of tenant `{tenant}`"),
+        _ => rival.as_obstacle(),
+    };
+    field_error(OpError::AlreadyExists, field, format!("{prefix} overlaps with {with}"))
 }
 
 /// A tenant that has to exist.
@@ -256,7 +267,13 @@ fn parse_block(field: &str, text: &str) -> Result<IpNet, DetailedError> {
     }
 }
 
-async fn add_blocks(tx: &mut Tx, tenant: &mut Tenant, field: &str, texts: &[String]) -> Result<(), DetailedError> {
+async fn add_blocks(
+    tx: &mut Tx,
+    of_site: &OwnClaims<'_>,
+    tenant: &mut Tenant,
+    field: &str,
+    texts: &[String],
+) -> Result<(), DetailedError> {
     if texts.is_empty() {
         return Ok(());
     }
@@ -264,22 +281,20 @@ async fn add_blocks(tx: &mut Tx, tenant: &mut Tenant, field: &str, texts: &[Stri
         return Err(invalid_field(field, format_args!("more than {MAX_ENTRIES} blocks")));
     }
     let mut others = tx.tenants().await?;
-    let mut vpcs = tx.vpcs().await?;
     others.retain(|other| other.name != tenant.name);
-    vpcs.retain(|vpc| vpc.tenant != tenant.name);
+    let mut blocks: Claims = others.iter().flat_map(Tenant::claims).chain(tenant.claims()).collect();
+    let vpcs: Claims = tx.vpcs().await?.iter().flat_map(|vpc| vpc.claims(0)).collect();
     for text in texts {
         let block = parse_block(field, text)?;
         if tenant.blocks.contains(&block) {
             continue;
         }
-        check_in_no_block(field, &block, &others)?;
-        check_in_no_block(field, &block, std::slice::from_ref(tenant))?;
-        let is_inside =
-            |vpc: &&fleet::Vpc| vpc.prefixes.iter().flat_map(|one| one.nets()).any(|net| overlap(&net, &block));
-        if let Some(vpc) = vpcs.iter().find(is_inside) {
-            let why = format!("{block} overlaps with VPC `{}` of tenant `{}`", vpc.name, vpc.tenant);
-            return Err(field_error(OpError::AlreadyExists, field, why));
+        let wanted = Claim::new(block, Holder::Block { tenant: tenant.name.clone() });
+        let of_tenants = blocks.rival_of(&wanted).or_else(|| vpcs.rival_of(&wanted));
+        if let Some(rival) = of_tenants.cloned().or_else(|| of_site.rival_of(&wanted)) {
+            return Err(taken(field, block, &rival));
         }
+        blocks.insert(wanted);
         tenant.blocks.push(block);
     }
     Ok(())
@@ -288,6 +303,7 @@ async fn add_blocks(tx: &mut Tx, tenant: &mut Tenant, field: &str, texts: &[Stri
 /// Applies a request to `tenant`, and stores nothing.
 async fn edit_tenant(
     tx: &mut Tx,
+    of_site: &OwnClaims<'_>,
     tenant: &mut Tenant,
     request: &tenants::UpdateTenantRequest,
 ) -> Result<(), DetailedError> {
@@ -302,7 +318,7 @@ async fn edit_tenant(
             .blocks
             .remove(place.ok_or_else(|| invalid_field("remove_blocks", format!("the tenant has no {block}")))?);
     }
-    add_blocks(tx, tenant, "add_blocks", &request.add_blocks).await
+    add_blocks(tx, of_site, tenant, "add_blocks", &request.add_blocks).await
 }
 
 /// Something that keeps a tenant from being deleted.

@@ -110,6 +110,22 @@ pub(super) async fn list_leases(
     respond(service.leases(&cache, &request))
 }
 
+pub(super) async fn list_claims(
+    service: &SiteService,
+    request: Request<site::ListClaimsRequest>,
+) -> SiteResult<site::ListClaimsResponse> {
+    let (caller, request) = service.split(request);
+    respond(service.ops.list_claims(&caller, &request).await)
+}
+
+pub(super) async fn check_claims(
+    service: &SiteService,
+    request: Request<site::CheckClaimsRequest>,
+) -> SiteResult<site::ClaimFindings> {
+    let (caller, _) = service.split(request);
+    respond(service.ops.check_claims(&caller).await)
+}
+
 pub(super) async fn list_pools(
     service: &SiteService,
     request: Request<site::ListPoolsRequest>,
