@@ -49,11 +49,16 @@ fn main() -> Result<(), Box<dyn Error>> {
         .field_attribute("site.Explanation.boots", "#[serde(skip_serializing_if = \"Option::is_none\")]")
         .field_attribute("relay_boot", "#[serde(skip_serializing_if = \"std::ops::Not::not\")]")
         .field_attribute("software", "#[serde(skip_serializing_if = \"Option::is_none\")]")
+        .field_attribute(
+            "forge.ManagedHostNetworkConfigResponse.servers",
+            "#[serde(skip_serializing_if = \"Option::is_none\")]",
+        )
         .field_attribute("safeguards", "#[serde(skip_serializing_if = \"Option::is_none\")]")
         .field_attribute(
             "forge.InstanceOperatingSystemConfig.ssh_keys",
             "#[serde(skip_serializing_if = \"Option::is_none\")]",
         )
+        .field_attribute("awaited_proofs", "#[serde(skip_serializing_if = \"Vec::is_empty\")]")
         .field_attribute("pending_updates", "#[serde(skip_serializing_if = \"Vec::is_empty\")]")
         .field_attribute("site.HostDetail.hardware", "#[serde(skip_serializing_if = \"Option::is_none\")]")
         .field_attribute("forge.DiskImage.sha512", "#[serde(skip_serializing_if = \"String::is_empty\")]")
@@ -63,7 +68,10 @@ fn main() -> Result<(), Box<dyn Error>> {
         .field_attribute("forge.InstanceStatus.infiniband", "#[serde(skip_serializing_if = \"Option::is_none\")]")
         .field_attribute("all_ports_partition_id", "#[serde(skip_serializing_if = \"Option::is_none\")]")
         .field_attribute("infiniband_interfaces", "#[serde(skip_serializing_if = \"Vec::is_empty\")]")
+        .field_attribute("quarantine_leaves_open", "#[serde(skip_serializing_if = \"String::is_empty\")]")
         .field_attribute("quarantine_waits_for", "#[serde(skip_serializing_if = \"String::is_empty\")]")
+        .field_attribute("forge.DpuNetworkStatus.holdings", "#[serde(skip_serializing_if = \"Option::is_none\")]")
+        .field_attribute("site.ApiToken.suspended", "#[serde(skip_serializing_if = \"std::ops::Not::not\")]")
         .field_attribute("site.ApiToken.tenant", "#[serde(skip_serializing_if = \"String::is_empty\")]")
         .field_attribute("site.HostSummary.instance_name", "#[serde(skip_serializing_if = \"String::is_empty\")]")
         .field_attribute("site.HostSummary.purposes", "#[serde(skip_serializing_if = \"Vec::is_empty\")]")

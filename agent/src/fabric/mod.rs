@@ -11,11 +11,13 @@
 //! manager                   what a subnet manager can do
 //! wanted                    what the controller wants
 //! settings                  the configuration file
+//! limits                    the MTU and the rate of partitions
 //! ```
 
 mod hangup;
 mod keeper;
 mod ledger;
+mod limits;
 mod link;
 mod manager;
 mod opensm;
@@ -54,9 +56,14 @@ pub async fn run(settings: FabricSettings, alive: impl Fn(), stop: impl Future<O
     let _lock = lock.with_context(|| format!("another fabric-agent runs with the state directory {state_dir}"))?;
     tracing::info!("fabric-agent {} for {}", env!("CARGO_PKG_VERSION"), settings.controller.join(", "));
     match &settings.ufm {
-        Some(ufm) => Keeper::new(settings.period, Ufm::new(ufm.clone())).run(link_of(&settings), alive, stop).await,
+        Some(ufm) => {
+            Keeper::new(settings.period, Ufm::new(ufm.clone(), settings.partitions))
+                .run(link_of(&settings), alive, stop)
+                .await
+        }
         None => {
-            let opensm = OpenSm::open(settings.opensm.clone().unwrap_or_default(), &settings.state_dir)?;
+            let opensm =
+                OpenSm::open(settings.opensm.clone().unwrap_or_default(), settings.partitions, &settings.state_dir)?;
             Keeper::new(settings.period, opensm).run(link_of(&settings), alive, stop).await;
         }
     }

@@ -6,7 +6,7 @@ use minijinja::{AutoEscape, Environment, UndefinedBehavior, Value, value::Serde}
 use serde::Serialize;
 use types::infiniband::{DEFAULT_KEY, KeyPool, PKey};
 
-use super::{settings::OpenSmSettings, wanted::Members};
+use super::{limits::Limits, settings::OpenSmSettings, wanted::Members};
 use crate::parse::{
     ParseFault,
     opensm::{Member, Ports, partitions},
@@ -27,12 +27,15 @@ pub(super) enum RenderFault {
     Syntax(#[from] ParseFault),
     #[error("the template makes other members than are wanted, first in the partition {0:#x}")]
     Members(u16),
+    #[error("the template ignores `[partitions]`: end the flags of tenants' partitions with `{{{{ limits }}}}`")]
+    Limits,
 }
 
 #[derive(Serialize)]
 struct Context {
     fixed: Vec<Line>,
     tenants: Vec<Line>,
+    limits: String,
 }
 
 #[derive(Serialize)]
@@ -71,6 +74,7 @@ fn fixed(settings: &OpenSmSettings) -> Vec<Member> {
 pub(super) fn render(
     template: &str,
     settings: &OpenSmSettings,
+    limits: Option<Limits>,
     pool: KeyPool,
     members: &Members,
 ) -> Result<String, RenderFault> {
@@ -88,8 +92,12 @@ pub(super) fn render(
     engine.set_fuel(Some(FUEL));
     engine.set_undefined_behavior(UndefinedBehavior::Strict);
     engine.set_auto_escape_callback(|_| AutoEscape::None);
-    let context =
-        Context { fixed: fixed.iter().map(Line::of).collect(), tenants: tenants.iter().map(Line::of).collect() };
+    let flags = limits.map(Limits::opensm_flags).unwrap_or_default();
+    let context = Context {
+        fixed: fixed.iter().map(Line::of).collect(),
+        tenants: tenants.iter().map(Line::of).collect(),
+        limits: flags.clone(),
+    };
     let text = format!("{}\n", engine.render_str(template, Value::from(Serde(context)))?.trim_end());
     let default = [(Ports::All, false), (Ports::Manager, true)].map(|(ports, is_full)| Member {
         key: DEFAULT_KEY,
@@ -99,7 +107,15 @@ pub(super) fn render(
     });
     let wanted = BTreeSet::from_iter(default.into_iter().chain(fixed).chain(tenants));
     let difference = wanted.symmetric_difference(&partitions(&text)?).next().map(|member| member.key);
-    difference.map_or(Ok(text), |key| Err(RenderFault::Members(key)))
+    if let Some(key) = difference {
+        return Err(RenderFault::Members(key));
+    }
+    let end_of_flags = format!("{flags} : ");
+    let is_of_tenant = |line: &&str| !line.starts_with('#') && line.contains(", indx0");
+    if !text.lines().filter(is_of_tenant).all(|line| line.contains(&end_of_flags)) {
+        return Err(RenderFault::Limits);
+    }
+    Ok(text)
 }
 
 /// The single ports of a file that the agent has written, with their keys.
@@ -115,7 +131,7 @@ mod tests {
 
     fn rendered(template: &str, settings: &str, pairs: &[(u16, u64)]) -> Result<String, RenderFault> {
         let pool = KeyPool::new(PKey::new(0x100).unwrap(), PKey::new(0x1ff).unwrap()).unwrap();
-        render(template, &toml::from_str(settings).unwrap(), pool, &members(pairs))
+        render(template, &toml::from_str(settings).unwrap(), None, pool, &members(pairs))
     }
 
     #[test]
@@ -137,6 +153,16 @@ mod tests {
             rendered(BUILT_IN, &settings.replace("0x7000", "0x100"), &[]),
             Err(RenderFault::FixedInPool(_))
         ));
+    }
+
+    #[test]
+    fn limits_reach_the_file_or_are_missed() {
+        let key = PKey::new(0x100).unwrap();
+        let pool = KeyPool::new(key, key).unwrap();
+        let limits = Some(toml::from_str("rate_gbps = 100").unwrap());
+        let with = |template: &str| render(template, &OpenSmSettings::default(), limits, pool, &members(&[(0x100, 1)]));
+        assert!(with(BUILT_IN).unwrap().contains("ipoib, mtu=5, rate=16 : "));
+        assert!(matches!(with(&BUILT_IN.replace("{{ limits }}", "")), Err(RenderFault::Limits)));
     }
 
     #[test]

@@ -9,6 +9,7 @@ use std::{
 use serde::Deserialize;
 use types::infiniband::{Guid, PKey};
 
+use super::limits::Limits;
 use crate::config::{
     ConfigFault, LogSection, RpcSection, TlsSection, check_link, from_toml, load, one_or_more, seconds,
 };
@@ -29,6 +30,7 @@ pub struct FabricSettings {
     pub(super) period: Period,
     #[serde(default)]
     pub(super) log: LogSection,
+    pub(super) partitions: Option<Limits>,
     pub(super) opensm: Option<OpenSmSettings>,
     pub(super) ufm: Option<UfmSettings>,
 }
@@ -55,6 +57,8 @@ pub(super) struct OpenSmSettings {
     pub(super) reload: Option<Vec<String>>,
     /// Comes before the programs of infiniband-diags.
     pub(super) diags_prefix: Vec<String>,
+    /// The ports of OpenSM's server, if that is not the one on which infiniband-diags run.
+    pub(super) ports: Vec<Guid>,
     /// Replaces the built-in template.
     pub(super) template: Option<PathBuf>,
     /// Full members of the default partition.
@@ -105,6 +109,7 @@ impl Default for OpenSmSettings {
             config_file: "/etc/opensm/opensm.conf".into(),
             reload: None,
             diags_prefix: Vec::new(),
+            ports: Vec::new(),
             template: None,
             default_full: Vec::new(),
             fixed: Vec::new(),
@@ -163,6 +168,8 @@ mod tests {
         for (text, fault) in [
             ("", "either [opensm] or [ufm]"),
             ("[[opensm.fixed]]\npkey = 0x7fff", "is not a partition key"),
+            ("partitions.mtu_kib = 4096", "expected 2 or 4"),
+            ("partitions.rate_gbps = 17", "expected 2.5, 10"),
             ("opensm.reload = []", "must name a command"),
             ("opensm.default_full = ['2c903']", "is not a port's GUID"),
             ("ufm = {url = 'https://ufm.example', secret_file = 't'}", "`ufm.certificate`"),

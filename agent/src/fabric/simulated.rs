@@ -27,6 +27,10 @@ impl Simulated {
 }
 
 impl Manager for Simulated {
+    fn configured(&self) -> Option<&Members> {
+        Some(&self.members)
+    }
+
     async fn apply(&mut self, wanted: &Wanted, _: bool) -> Result<(), FabricFault> {
         for guid in wanted.ports.keys() {
             let next = u16::try_from(self.lids.len() + 2).unwrap_or(u16::MAX);

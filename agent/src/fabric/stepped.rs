@@ -20,7 +20,7 @@ impl SteppedAgent {
     pub fn start(settings: &str, surroundings: Surroundings) -> anyhow::Result<Self> {
         let settings = FabricSettings::parse(settings).map_err(anyhow::Error::msg)?;
         let Some(opensm) = settings.opensm else { anyhow::bail!("a stepped agent needs [opensm]") };
-        let manager = OpenSm::open(opensm, &settings.state_dir)?;
+        let manager = OpenSm::open(opensm, settings.partitions, &settings.state_dir)?;
         Ok(Self { keeper: Keeper::new(settings.period, manager), surroundings })
     }
 

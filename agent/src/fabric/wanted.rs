@@ -2,11 +2,20 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use proto::fabric::FabricConfig;
+use proto::fabric::{ConfiguredPartition, FabricConfig};
 use types::infiniband::{Guid, KeyPool, PKey};
 
 /// Which port has which key of the pool.
 pub(super) type Members = BTreeSet<(PKey, Guid)>;
+
+/// Returns the members with keys of the pool, as a report has them.
+pub(super) fn partitions_of(members: &Members, pool: KeyPool) -> Vec<ConfiguredPartition> {
+    let mut by_key: BTreeMap<PKey, Vec<u64>> = BTreeMap::new();
+    for (key, guid) in members.iter().filter(|(key, _)| pool.contains(*key)) {
+        by_key.entry(*key).or_default().push(guid.number());
+    }
+    by_key.into_iter().map(|(key, guids)| ConfiguredPartition { pkey: key.number().into(), guids }).collect()
+}
 
 /// What a port is to have.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

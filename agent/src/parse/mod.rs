@@ -12,6 +12,7 @@ mod dhcp_requests;
 mod dns;
 mod fault;
 pub(crate) mod ib_diags;
+pub(crate) mod ib_managers;
 mod ip;
 mod kinds;
 mod mlxprivhost;

@@ -13,6 +13,7 @@ use crate::{
     connect::{Controller, heeded},
     failure::Failure,
     output::{Format, fields, table},
+    subnet_manager::{self, ManagerCommand},
 };
 
 #[derive(clap::Subcommand)]
@@ -22,6 +23,9 @@ pub(crate) enum IbCommand {
         /// Shows all ports of this host instead
         host: Option<String>,
     },
+    /// The subnet managers
+    #[command(subcommand)]
+    Manager(ManagerCommand),
     /// Lists the partitions
     List,
     /// Creates a partition
@@ -31,7 +35,7 @@ pub(crate) enum IbCommand {
         /// Organization whose instances can use it; not needed with credentials that are bound to one
         #[arg(long, default_value = "", hide_default_value = true)]
         tenant: String,
-        /// Its key, such as 0x100; by default the lowest free one of the pool
+        /// Its key, such as 0x100; by default a free one of the pool
         #[arg(long)]
         pkey: Option<String>,
     },
@@ -49,6 +53,7 @@ pub(crate) async fn run(command: IbCommand, mut controller: Controller, format: 
     let failure = controller.failure();
     match command {
         IbCommand::Status { host } => format.answer(&fabric(&mut controller, host.unwrap_or_default()).await?, status),
+        IbCommand::Manager(command) => subnet_manager::run(command, controller, format).await,
         IbCommand::List => format.answer(&partitions(&mut controller).await?, |all| list(all)),
         IbCommand::Create { name, tenant, pkey } => {
             let config = Some(IbPartitionConfig { name: name.clone(), tenant_organization_id: tenant, pkey });
@@ -146,6 +151,7 @@ fn status(fabric: &Fabric) -> String {
         ("fault", fabric.fault.clone()),
         ("open", fabric.openings.join(", ")),
         ("waived", fabric.waived.join(", ")),
+        ("warning", fabric.warnings.join("; ")),
         ("keys", fabric.pool.clone()),
         ("ports", Vec::from_iter(counts.iter().map(|(state, count)| format!("{count} {state}"))).join(", ")),
     ]);
@@ -154,5 +160,8 @@ fn status(fabric: &Fabric) -> String {
         [host, slot, guid, state, partition, other_pkeys.join(", "), detail]
     };
     let heads = ["HOST", "SLOT", "GUID", "STATE", "PARTITION", "OTHER KEYS", "DETAIL"];
-    format!("{head}\n\n{}", table(heads, fabric.ports.iter().map(row).collect(), "")).trim_end().to_owned()
+    let managers = subnet_manager::list(&fabric.managers);
+    format!("{head}\n\n{managers}\n\n{}", table(heads, fabric.ports.iter().map(row).collect(), ""))
+        .trim_end()
+        .to_owned()
 }

@@ -203,6 +203,10 @@ pub enum Opening {
     Enforcement,
     /// Any host can manage the fabric.
     ManagementKeys,
+    /// A subnet manager has no agent, so it joins tenants when it takes over.
+    SubnetManager,
+    /// A newer agent has named an opening that this release does not know. No site file can waive it.
+    Unknown,
 }
 
 impl Opening {
@@ -213,6 +217,8 @@ impl Opening {
             Self::DefaultPartition => "default_partition",
             Self::Enforcement => "enforcement",
             Self::ManagementKeys => "management_keys",
+            Self::SubnetManager => "subnet_manager",
+            Self::Unknown => "unknown",
         }
     }
 
@@ -223,6 +229,8 @@ impl Opening {
             Self::DefaultPartition => "hosts are full members of the default partition",
             Self::Enforcement => "switches do not enforce partitions",
             Self::ManagementKeys => "m_key, sm_key or sa_key has its default, or the M_Key protects nothing",
+            Self::SubnetManager => "not every subnet manager is known to have a working agent",
+            Self::Unknown => "the agent names an opening that this controller does not know",
         };
         format!("{} ({meaning})", self.name())
     }
@@ -232,10 +240,10 @@ impl FromStr for Opening {
     type Err = &'static str;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
-        let all = [Self::DefaultPartition, Self::Enforcement, Self::ManagementKeys];
+        let all = [Self::DefaultPartition, Self::Enforcement, Self::ManagementKeys, Self::SubnetManager];
         all.into_iter()
             .find(|one| one.name() == text)
-            .ok_or("expected default_partition, enforcement or management_keys")
+            .ok_or("expected default_partition, enforcement, management_keys or subnet_manager")
     }
 }
 

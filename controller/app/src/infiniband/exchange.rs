@@ -1,19 +1,42 @@
-//! What the fabric's agent is told, and what it has last said.
+//! What the fabric's agents are told, and what they have last said.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::{
+    collections::BTreeMap,
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
+};
 
 use fleet::infiniband::FabricState;
 use proto::fabric::{FabricConfig, FabricStatus};
-use types::Timestamp;
+use types::{
+    Timestamp,
+    infiniband::{Guid, PKey},
+    steady_now,
+};
+
+use super::{
+    managers::Census,
+    reports::{Reports, is_of_master},
+};
+
+/// What the driver has made of the reports.
+#[derive(Debug, Clone, Default)]
+pub(super) struct Assessment {
+    pub(super) state: FabricState,
+    pub(super) census: Census,
+    /// No further port gets these keys. Each comes with a port that may have it for another tenant.
+    pub(super) contested: BTreeMap<PKey, String>,
+}
 
 #[derive(Debug, Default)]
 struct Shared {
     config: Option<Arc<FabricConfig>>,
-    report: Option<(Arc<FabricStatus>, Timestamp)>,
-    state: FabricState,
+    reports: Reports,
+    last_complete: Option<Arc<FabricStatus>>,
+    revision: u64,
+    assessment: Assessment,
 }
 
-/// Between the agent's calls and the driver. Clones share their state.
+/// Between the agents' calls and the driver. Clones share their state.
 #[derive(Debug, Clone, Default)]
 pub struct Exchange(Arc<Mutex<Shared>>);
 
@@ -31,24 +54,57 @@ impl Exchange {
         self.lock().config = config.map(Arc::new);
     }
 
-    /// The last report, and when it came.
+    /// The report that speaks for the fabric, and when it came.
     pub(crate) fn report(&self) -> Option<(Arc<FabricStatus>, Timestamp)> {
-        self.lock().report.clone()
+        self.lock().reports.leading(steady_now()).map(|report| (Arc::clone(&report.status), report.at))
     }
 
-    /// A report that repeats the last one stays the same `Arc`.
+    pub(super) fn reports(&self) -> Reports {
+        self.lock().reports.clone()
+    }
+
+    /// Returns the last report since the controller's start for which the master's agent has read every port.
+    pub(crate) fn last_complete_report(&self) -> Option<Arc<FabricStatus>> {
+        self.lock().last_complete.clone()
+    }
+
     pub(crate) fn take_report(&self, status: FabricStatus, now: Timestamp) {
+        let is_complete = status.is_read && status.is_complete && is_of_master(&status);
+        let heard = steady_now();
         let mut shared = self.lock();
-        let same = shared.report.take().map(|(last, _)| last).filter(|last| **last == status);
-        shared.report = Some((same.unwrap_or_else(|| Arc::new(status)), now));
+        if shared.reports.take(status, now, heard) {
+            shared.revision += 1;
+        }
+        if is_complete {
+            shared.last_complete = shared.reports.leading(heard).map(|report| Arc::clone(&report.status));
+        }
     }
 
-    /// What the driver has made of the reports.
-    pub(crate) fn state(&self) -> FabricState {
-        self.lock().state.clone()
+    /// Returns a number that rises when a report or the stored list of subnet managers changes.
+    pub(super) fn revision(&self) -> u64 {
+        self.lock().revision
     }
 
-    pub(crate) fn set_state(&self, state: FabricState) {
-        self.lock().state = state;
+    /// Tells the driver that the stored list of subnet managers has changed.
+    pub(crate) fn note_changed_managers(&self) {
+        self.lock().revision += 1;
+    }
+
+    /// Returns true if the subnet manager on this port was on the fabric at the driver's last pass.
+    pub(crate) fn has_manager(&self, guid: Guid) -> bool {
+        self.lock().assessment.census.is_on_fabric(guid)
+    }
+
+    /// Returns true if a port may have this key for a tenant that the database does not know.
+    pub(crate) fn is_contested(&self, key: PKey) -> bool {
+        self.lock().assessment.contested.contains_key(&key)
+    }
+
+    pub(super) fn assessment(&self) -> Assessment {
+        self.lock().assessment.clone()
+    }
+
+    pub(super) fn set_assessment(&self, assessment: Assessment) {
+        self.lock().assessment = assessment;
     }
 }

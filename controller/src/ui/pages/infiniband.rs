@@ -1,7 +1,7 @@
 //! The InfiniBand fabric: its state, its partitions and its ports.
 
 use maud::{Markup, html};
-use proto::site::{Fabric, FabricPartition, FabricPort, GetFabricRequest, site_server::Site as _};
+use proto::site::{Fabric, FabricPartition, FabricPort, GetFabricRequest, SubnetManager, site_server::Site as _};
 use tonic::Status;
 use types::Timestamp;
 
@@ -44,6 +44,18 @@ pub(super) fn ports(ports: &[FabricPort], none: &str) -> Markup {
     table(&["Host", "Slot", "GUID", "State", "Partition", "Other keys", "Detail"], ports.iter().map(row), none)
 }
 
+fn managers(managers: &[SubnetManager]) -> Markup {
+    let row = |manager: &SubnetManager| {
+        html! {
+            td { code { (manager.guid) } }
+            td { (manager.state) }
+            td { @if manager.agent == "reporting" { (manager.agent) } @else { (badge("late", &manager.agent)) } }
+            td { @if !manager.host.is_empty() { (host_link(&manager.host)) } }
+        }
+    };
+    table(&["Port", "State", "Agent", "Host"], managers.iter().map(row), "No agent lists them.")
+}
+
 impl View for Fabric {
     fn title(&self) -> String {
         "InfiniBand".to_owned()
@@ -66,6 +78,7 @@ impl View for Fabric {
         html! {
             div { @if !self.fault.is_empty() { p.notice.bad { "Nothing is confirmed, as " (self.fault) ". " (runbook("InfinibandFault")) } } }
             div { @for opening in &self.openings { p.notice.bad { "The fabric is open: " (opening) ". " (runbook("InfinibandOpen")) } } }
+            div { @for warning in &self.warnings { p.notice { "Warning: " (warning) "." } } }
             section {
                 dl {
                     dt { "Agent" } dd { @if self.reported_at.is_empty() { "has not reported" } @else { "reported " (ago(&self.reported_at, now)) } }
@@ -74,6 +87,7 @@ impl View for Fabric {
                     @if !self.waived.is_empty() { dt { "Waived" } dd { (self.waived.join(", ")) } }
                 }
             }
+            section { h2 { "Subnet managers" } (managers(&self.managers)) }
             section {
                 h2 { "Partitions" }
                 (table(&["Partition", "Tenant", "Key", "Confirmed ports"], self.partitions.iter().map(row), "None."))

@@ -66,6 +66,18 @@ async fn a_partition_is_found_and_renamed_but_keeps_tenant_and_key() {
     assert!(found.id == Some(id) && found.config_version.starts_with("V2-"), "{found:?}");
 }
 
+#[tokio::test]
+async fn a_freed_key_is_used_last() {
+    let database = Database::sqlite();
+    let mut site = Fabric::start(&database).await;
+    for key in ["0x1a", "0x1b", "0x1c", "0x1a", "0x1b"] {
+        let partition = site.create("a", TENANT, None).await.unwrap();
+        assert_eq!(partition.status.unwrap().pkey(), key);
+        site.delete(&partition.id.unwrap()).await.unwrap();
+        site.round().await;
+    }
+}
+
 async fn a_key_is_reused_only_when_no_port_has_it(database: &Database) {
     let mut site = Fabric::start(database).await;
     let partition = site.partition("a").await;

@@ -56,7 +56,8 @@ async fn a_released_host_is_withheld_until_its_ports_read_clean() {
     site.round().await;
     let probes =
         |alerts: Vec<String>| Vec::from_iter(alerts.iter().map(|alert| alert.split(':').next().unwrap().to_owned()));
-    assert_eq!((probes(site.alerts(1).await), site.alerts(2).await), (vec!["IbCleanupPending".to_owned()], vec![]));
+    assert_eq!(probes(site.alerts(1).await), ["IbCleanupPending", "IbFabricUnread"]);
+    assert_eq!(probes(site.alerts(2).await), ["IbFabricUnread"]);
     (site.status.is_read, site.status.fault) = (true, String::new());
     site.odd.insert(guid(1, 2), absent());
     site.round().await;
@@ -103,6 +104,19 @@ async fn a_quarantine_is_in_effect_once_the_ports_are_out() {
         (TenantState::Ready, &["0x7000 full".to_owned()][..])
     );
     assert!(matches!(reach(&site).await, (true, why) if why.contains("0x7000")));
+    assert_eq!(
+        site.detail(2).await.summary.unwrap().quarantine_leaves_open,
+        "InfiniBand to the site's partition 0x7000"
+    );
+}
+
+#[tokio::test]
+async fn a_free_host_whose_port_no_longer_answers_is_withheld() {
+    let database = Database::sqlite();
+    let mut site = Fabric::start(&database).await;
+    site.odd.insert(guid(1, 1), PortReading { fault: "no answer".into(), ..Default::default() });
+    site.round().await;
+    assert!(matches!(&site.alerts(1).await[..], [alert] if alert.starts_with("IbPortUnread")));
 }
 
 #[tokio::test]

@@ -266,6 +266,8 @@ impl Lab {
                     );
                 }
                 self.change_partition(host)?;
+                // It comes back with its own defaults.
+                ufm.lock().limits.clear();
                 ufm.lock().outage = None;
             }
             Step::ForceDelete => {
@@ -324,6 +326,9 @@ impl Lab {
             self.site.until(&format!("the instance on {host} to be ready"), |site| {
                 Ok(site.json(&format!("instance show {host}"))?["state"] == "ready")
             })?;
+        }
+        if let Some(ufm) = &self.ufm {
+            self.site.until("each partition to have its MTU and rate", |_| Ok(ufm.lock().has_agents_limits()))?;
         }
         self.compare(true)
     }

@@ -4,12 +4,18 @@ use proto::{
     fabric::{FabricConfig, FabricStatus},
     site,
 };
-use types::{Timestamp, infiniband::FabricSettings};
+use types::{
+    Timestamp,
+    infiniband::{FabricSettings, Guid},
+};
 
-use crate::ops::{
-    caller::{Caller, Permission},
-    context::Operations,
-    error::OpError,
+use crate::{
+    infiniband::{known_managers, put_known_managers},
+    ops::{
+        caller::{Caller, Permission},
+        context::Operations,
+        error::{OpError, invalid},
+    },
 };
 
 fn no_fabric() -> OpError {
@@ -36,6 +42,28 @@ impl Operations {
         caller.require(Permission::RunFabricAgent)?;
         self.fabric_settings()?;
         self.fabric.take_report(status, Timestamp::now());
+        Ok(())
+    }
+
+    /// Forgets a subnet manager that has left the fabric, so that no host waits for its agent any more.
+    pub async fn delete_subnet_manager(&self, caller: &Caller, guid: &str) -> Result<(), OpError> {
+        caller.require(Permission::Operate)?;
+        self.fabric_settings()?;
+        let guid: Guid = guid.parse().map_err(|error| invalid("guid", error))?;
+        if self.fabric.has_manager(guid) {
+            return Err(OpError::FailedPrecondition(format!(
+                "the subnet manager {guid} is on the fabric: stop it first"
+            )));
+        }
+        let mut tx = self.begin(caller).await?;
+        let mut known = known_managers(&mut tx).await?;
+        if !known.remove(&guid) {
+            return Err(OpError::NotFound(format!("there is no subnet manager {guid}")));
+        }
+        put_known_managers(&mut tx, &known).await?;
+        tx.describe(format!("deleted subnet manager {guid}"));
+        tx.commit().await?;
+        self.fabric.note_changed_managers();
         Ok(())
     }
 

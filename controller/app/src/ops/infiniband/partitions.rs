@@ -1,16 +1,17 @@
 //! Creates, changes, deletes and finds partitions.
 
-use std::collections::BTreeSet;
-
-use fleet::{IbPartition, IbPartitionId, Instance};
+use fleet::{IbPartition, IbPartitionId, Instance, network::Claims};
 use proto::{ConfigVersion, common, forge};
 use types::{Timestamp, infiniband::PKey};
 
-use crate::ops::{
-    caller::{Caller, Permission},
-    context::Operations,
-    error::{OpError, invalid},
-    fields::{check_metadata, check_name, optional_version, required_tenant},
+use crate::{
+    infiniband::{freed_keys, is_free_key, next_key},
+    ops::{
+        caller::{Caller, Permission},
+        context::Operations,
+        error::{OpError, invalid},
+        fields::{check_metadata, check_name, optional_version, required_tenant},
+    },
 };
 
 const TENANT: &str = "config.tenantOrganizationId";
@@ -56,17 +57,19 @@ impl Operations {
         if all.iter().any(|other| other.id == id) {
             return Err(OpError::AlreadyExists(format!("id: there is a partition {id} already")));
         }
-        let on_fabric = self.fabric.report().map(|(status, _)| status.pkeys_in_use.clone()).unwrap_or_default();
-        let taken: BTreeSet<PKey> =
-            on_fabric.iter().filter_map(|key| key.parse().ok()).chain(all.iter().map(|one| one.pkey)).collect();
+        let may_have_lost_partitions =
+            self.store.last_restored_at().is_some() || self.store.unknown_tenant_at().is_some();
+        if may_have_lost_partitions && self.fabric.last_complete_report().is_none() {
+            let why = "no key is known to be free until the InfiniBand fabric has been read: try again later";
+            return Err(OpError::FailedPrecondition(why.to_owned()));
+        }
+        let claims = Claims::from_iter(self.fabric.claims_with(&all));
         let pkey = match asked {
-            Some(key) if taken.contains(&key) => {
+            Some(key) if !is_free_key(&claims, key) => {
                 return Err(OpError::AlreadyExists(format!("{PKEY}: {key} is in use")));
             }
             Some(key) => key,
-            None => pool
-                .keys()
-                .find(|key| !taken.contains(key))
+            None => next_key(pool, &claims, &freed_keys(&mut tx).await?)
                 .ok_or_else(|| OpError::Exhausted(format!("{PKEY}: all keys from {pool} are in use")))?,
         };
         let partition =

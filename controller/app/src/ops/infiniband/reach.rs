@@ -47,7 +47,9 @@ impl Operations {
             (None, None, None) => (false, "partitions", "they share no partition".to_owned()),
         };
         let is_changing = |one: &Standing<'_>| {
-            one.stored.ports.iter().any(|port| one.is_surplus(port) || (one.is_pending(port) && !one.is_cut_off))
+            let is_unread = !one.stored.ports.is_empty() && !one.stored.fabric.fault.is_empty();
+            is_unread
+                || one.stored.ports.iter().any(|port| one.is_surplus(port) || (one.is_pending(port) && !one.is_cut_off))
         };
         let reason = match hosts.iter().zip([from, to]).find(|(_, standing)| is_changing(standing)) {
             Some((host, _)) => format!("{reason}, but the fabric has not confirmed that for {}", host.host.name),

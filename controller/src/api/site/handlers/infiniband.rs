@@ -13,3 +13,11 @@ pub(super) async fn get_fabric(
     let (caller, request) = service.split(request);
     respond(service.ops.fabric_overview(&caller, &request.host).await)
 }
+
+pub(super) async fn delete_subnet_manager(
+    service: &SiteService,
+    request: Request<site::SubnetManagerRef>,
+) -> SiteResult<()> {
+    let (caller, request) = service.split(request);
+    respond(service.ops.delete_subnet_manager(&caller, &request.guid).await)
+}

@@ -225,7 +225,9 @@ impl HostPage {
                 @if let Some(cause) = &self.failure { dt { "Failure" } dd { (badge("bad", cause)) } }
                 @if host.quarantined {
                     dt { "Quarantine" } dd {
-                        @if host.quarantine_waits_for.is_empty() { "All traffic is blocked. " } @else { "Not in effect yet: it waits for " (host.quarantine_waits_for) ". " }
+                        @if !host.quarantine_waits_for.is_empty() { "Not in effect yet: it waits for " (host.quarantine_waits_for) ". " }
+                        @else if host.quarantine_leaves_open.is_empty() { "All traffic is blocked. " }
+                        @else { "Traffic is blocked, except " (host.quarantine_leaves_open) ". " }
                         (clipped(&detail.quarantine_reason, 500))
                     }
                 }

@@ -1,5 +1,5 @@
 //! The commands on a subnet manager's server. They print the lines that the agent reads, in the forms of
-//! infiniband-diags 44 that `agent/src/parse/ib_diags.rs` has. Exit codes and the texts of failures are guesses.
+//! infiniband-diags 44 that `agent/src/parse/ib_*.rs` have. Exit codes and the texts of failures are guesses.
 
 use anyhow::{Result, bail};
 
@@ -20,7 +20,7 @@ pub(super) fn run(subnet: &mut Subnet, server: Role, command: &[String]) -> Resu
     let words: Vec<&str> = command.iter().map(String::as_str).collect();
     match words.as_slice() {
         [PREFIX, "reload"] => reload(subnet, server),
-        [PREFIX, program, "-z", _, arguments @ ..] => query(subnet, program, arguments),
+        [PREFIX, program, "-z", _, arguments @ ..] => query(subnet, server, program, arguments),
         _ => bail!("the simulated fabric does not know the command {command:?}"),
     }
 }
@@ -32,12 +32,20 @@ fn reload(subnet: &mut Subnet, server: Role) -> Result<Option<String>> {
     Ok(subnet.managers[&server].is_running.then(String::new))
 }
 
-fn query(subnet: &Subnet, program: &str, arguments: &[&str]) -> Result<Option<String>> {
+fn query(subnet: &Subnet, server: Role, program: &str, arguments: &[&str]) -> Result<Option<String>> {
     let facing = |number: usize| subnet.ports.iter().find(|port| port.switch_port == number);
     Ok(match (program, arguments) {
-        // Both need the subnet manager in charge, on whichever server they run.
-        ("sminfo", []) | ("smpquery", ["-G", ..]) if subnet.in_charge().is_none() => None,
-        ("sminfo", []) => Some("sminfo: state 3 SMINFO_MASTER\n".to_owned()),
+        // Only the master's port is a full member of the default partition, so no other gets a path to a host.
+        ("smpquery", ["-G", ..]) if subnet.in_charge() != Some(server) => None,
+        ("sminfo", []) => {
+            subnet.in_charge().map(|role| format!("sminfo: sm guid {}, state 3 SMINFO_MASTER\n", role.guid()))
+        }
+        ("saquery", ["-s"]) => manager_list(subnet),
+        ("ibstat", ["-p"]) => Some(format!("{}\n", server.guid())),
+        ("smpquery", ["nodeinfo", lid]) => {
+            let role = subnet.managers.keys().find(|role| role.lid().to_string() == *lid);
+            role.map(|role| format!("PortGuid:..{}\n", role.guid()))
+        }
         ("ibnetdiscover", ["-p"]) => Some(subnet.ports.iter().filter(|port| port.has_link()).map(cable).collect()),
         ("smpquery", ["portinfo", _, number]) => facing(number.parse()?).map(port_info),
         ("smpquery", ["pkeys", _, number]) => facing(number.parse()?).and_then(key_table),
@@ -47,6 +55,13 @@ fn query(subnet: &Subnet, program: &str, arguments: &[&str]) -> Result<Option<St
         }
         _ => bail!("the simulated fabric does not know `{program}` with {arguments:?}"),
     })
+}
+
+fn manager_list(subnet: &Subnet) -> Option<String> {
+    subnet.in_charge()?;
+    let running = subnet.managers.iter().filter(|(_, manager)| manager.is_running);
+    let records: Vec<String> = running.map(|(role, _)| format!("\t\tEndPortLid..{}\n", role.lid())).collect();
+    Some(format!("IsSM ports\n{}\nIsSMdisabled ports\n", records.concat()))
 }
 
 fn cable(port: &Port) -> String {

@@ -44,6 +44,12 @@ impl Fabric {
         self.subnet.managers.iter().all(|(role, manager)| manager.is_running && self.agents.contains_key(role))
     }
 
+    /// Whether a subnet manager is in charge, and each one that runs has an agent.
+    pub(crate) fn is_attended(&self) -> bool {
+        let mut running = self.subnet.managers.iter().filter(|(_, manager)| manager.is_running);
+        self.subnet.in_charge().is_some() && running.all(|(role, _)| self.agents.contains_key(role))
+    }
+
     /// Says what is unusual about the subnet managers, as the end of a sentence. It is mostly empty.
     pub(crate) fn circumstances(&self) -> String {
         let mut text = String::new();

@@ -24,6 +24,21 @@ pub(crate) enum Role {
     Standby,
 }
 
+impl Role {
+    /// Returns the LID of its server's port, which lies above those of the hosts.
+    pub(super) fn lid(self) -> u64 {
+        match self {
+            Self::Master => 0x5001,
+            Self::Standby => 0x5002,
+        }
+    }
+
+    /// Returns the GUID of that port, as programs print it.
+    pub(crate) fn guid(self) -> String {
+        format!("{:#018x}", self.lid())
+    }
+}
+
 pub(crate) struct OpenSm {
     pub(super) dir: PathBuf,
     pub(crate) is_running: bool,

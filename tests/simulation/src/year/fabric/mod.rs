@@ -54,7 +54,7 @@ impl Topic for Fabric {
         follow_hosts(site)?;
         let controller = (!site.controller.database.is_killed()).then_some(&site.controller.forge);
         let fabric = &mut site.world.fabric;
-        // The controller keeps only the last report, which can be either agent's.
+        // Either agent can be the last to report.
         let mut agents = Vec::from_iter(fabric.agents.values_mut());
         site.rng.shuffle(&mut agents);
         for agent in agents {

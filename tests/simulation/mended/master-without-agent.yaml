@@ -1,9 +1,4 @@
 title: The standby's agent hides that the master has none, so the master gives out former keys and joins two tenants
-shows:
-  - check: isolation
-    says: ["an InfiniBand path through a tenant's key, while the master subnet manager lacks its agent"]
-  - check: watched
-    says: ["`ib status` shows nothing wrong, while the master subnet manager lacks its agent, and the standby's agent reports"]
 events:
   - tenants: {do: create_server, tenant: amber, name: a, partition: train, host: 1}
   - tenants: {do: create_server, tenant: amber, name: b, partition: train, host: 2}

@@ -1,11 +1,4 @@
 title: While the InfiniBand fabric cannot be read, its last readings still count, so broken hosts stay on offer
-shows:
-  - check: offer
-    says: [it lacks a cabled InfiniBand port, "while no `fabric-agent` runs"]
-  - check: offer
-    says: [it lacks a cabled InfiniBand port, while no subnet manager runs]
-  - check: ready
-    says: [is not active, while no subnet manager runs]
 events:
   - tenants: {do: create_server, tenant: amber, name: a, partition: train, host: 1}
   - rest

@@ -1,0 +1,35 @@
+//! What the end of the pause after a restore takes from tenants on InfiniBand. It does no I/O.
+
+use std::collections::{BTreeSet, HashMap};
+
+use fleet::{SiteCache, infiniband::Standing};
+use proto::fabric::FabricStatus;
+use types::infiniband::PKey;
+
+use super::contested::{Member, members};
+
+/// Returns a sentence for each host with a key that the restored database does not give it.
+pub(crate) fn cuts_by_resume(site: &SiteCache, switches: &rules::Site, report: &FabricStatus) -> BTreeSet<String> {
+    let mut cuts = BTreeSet::new();
+    let Some(settings) = &switches.fabric else { return cuts };
+    let mut keys_by_port: HashMap<u64, Vec<PKey>> = HashMap::new();
+    for Member { key, guid } in members(report, settings.pool) {
+        keys_by_port.entry(guid).or_default().push(key);
+    }
+    for record in site.after("") {
+        let Some(standing) = Standing::of(&record, switches) else { continue };
+        for port in standing.stored.ports.iter().filter(|port| port.taken_by.is_none()) {
+            let asked = standing.asked.get(&port.guid).and_then(|id| site.partitions.get(&id.to_string()).pop());
+            for key in keys_by_port.remove(&port.guid.number()).unwrap_or_default() {
+                if asked.as_ref().is_none_or(|partition| partition.pkey != key) {
+                    let host = &record.host.name;
+                    cuts.insert(format!("{host} loses the InfiniBand key {key} once its DPU is confirmed or accepted"));
+                }
+            }
+        }
+    }
+    for key in keys_by_port.values().flatten() {
+        cuts.insert(format!("`resume` takes the InfiniBand key {key} from ports that are not in the backup"));
+    }
+    cuts
+}
