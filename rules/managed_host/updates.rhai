@@ -13,7 +13,24 @@ steps("automatic_updates")
         .does("db.request_update", #{ kind: "host_reprovision" })
     .wait("The DPUs are outdated: their update is requested")
         .when(|h| h.updates.dpus_may_begin && !update_requested(h) && in_update_window(h))
-        .does("db.request_update", #{ kind: "dpu_reprovision" });
+        .does("db.request_update", #{ kind: "dpu_reprovision" })
+    // Restart for trust: only a boot shows that the host still starts with its new firmware.
+    .wait("Restarting the host to prove its new firmware").when(|h| proof_needs_restart(h) && may_restart_for_proof(h))
+        .does("redfish.force_restart");
+
+fn proof_needs_restart(h) {
+    h.updates.restart_due
+        || h.updates.unproven && !h.host.rebooted_since_state_change && h.state.elapsed >= timeout("image_boot_wait")
+}
+
+// The host is restarted once, and not if it leaks or was switched off.
+fn may_restart_for_proof(h) {
+    !h.done("redfish.force_restart")
+        && !update_requested(h)
+        && h.bmc.last_power_request != "off"
+        && !h.aggregate_health.has_class("Leak")
+        && !h.aggregate_health.has_class("StopRebootForAutomaticRecoveryFromStateMachine")
+}
 
 // A window may span midnight.
 fn in_update_window(h) {

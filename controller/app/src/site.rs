@@ -5,7 +5,8 @@ use std::{path::PathBuf, sync::Arc};
 use bmc::BmcClient;
 use fleet::{InterlockSettings, RolloutSettings, WipeSettings, network::SiteNetwork};
 use rules::RuleSet;
-use store::{DirtyHosts, Store};
+use store::{DirtyHosts, Store, StoreError};
+use types::measured_boot::Bundle;
 
 use crate::{
     boot::BootService,
@@ -146,6 +147,24 @@ impl Site {
     #[must_use]
     pub fn switches(&self) -> &rules::Site {
         self.packs.switches()
+    }
+
+    /// Replaces the bundles of a site that measures boots, and has its hosts decided again if that changes them.
+    ///
+    /// # Errors
+    /// If the hosts cannot be listed. The former bundles then stay.
+    pub async fn use_bundles(&self, bundles: Vec<Bundle>) -> Result<(), StoreError> {
+        let Some(policy) = &self.switches().boot_policy else { return Ok(()) };
+        if policy.current().bundles == bundles {
+            return Ok(());
+        }
+        let site = self.store.cached().await?;
+        tracing::info!(bundles = bundles.len(), "the bundles of measured boot have changed and are active");
+        policy.replace_bundles(bundles);
+        let mut hosts = site.host_ids();
+        hosts.sort();
+        self.dirty.mark_many(hosts);
+        Ok(())
     }
 
     /// The hosts that the reconciler has yet to look at.

@@ -55,6 +55,7 @@ fn text(all: &FirmwareVersions) -> String {
     };
     let head = ["MODEL", "COMPONENT", "INSTALLED", "WANTED", "HOSTS", "STATE"];
     let mut lines = vec![table(head, all.versions.iter().map(row).collect(), "no versions are known")];
+    lines.extend(all.awaited_proofs.iter().map(|proof| types::one_line(proof)));
     lines.extend((all.unread > 0).then(|| format!("hosts that are not compared: {}", all.unread)));
     lines.extend(all.faults.iter().map(|fault| format!("  {}", types::one_line(fault))));
     lines.join("\n")

@@ -1,6 +1,11 @@
 //! Measured boot: what a site approves, what the controller expects of a boot, and what a host has shown.
 
-use std::{collections::BTreeSet, fmt, str::FromStr};
+use std::{
+    collections::BTreeSet,
+    fmt,
+    str::FromStr,
+    sync::{Arc, PoisonError, RwLock},
+};
 
 use serde::{Deserialize, Serialize};
 
@@ -116,7 +121,46 @@ pub struct Policy {
     pub cas: Vec<Vec<u8>>,
     /// Changes with `cas`; `None` without any.
     pub cas_digest: Option<Digest>,
+    replacement: Replacement,
 }
+
+impl Policy {
+    /// Returns the policy with the bundles that count now. Judge boots only by this one.
+    #[must_use]
+    pub fn current(self: &Arc<Self>) -> Arc<Self> {
+        self.replacement.get().unwrap_or_else(|| Arc::clone(self))
+    }
+
+    /// Changes the bundles that [`Self::current`] returns, for everybody who shares this policy.
+    pub fn replace_bundles(&self, bundles: Vec<Bundle>) {
+        let next = Self { bundles, cas: self.cas.clone(), cas_digest: self.cas_digest.clone(), ..Self::default() };
+        *self.replacement.0.write().unwrap_or_else(PoisonError::into_inner) = Some(Arc::new(next));
+    }
+}
+
+/// The policy that has taken the place of the one with which the controller started.
+#[derive(Debug, Default)]
+struct Replacement(Box<RwLock<Option<Arc<Policy>>>>);
+
+impl Replacement {
+    fn get(&self) -> Option<Arc<Policy>> {
+        self.0.read().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+}
+
+impl Clone for Replacement {
+    fn clone(&self) -> Self {
+        Self(Box::new(RwLock::new(self.get())))
+    }
+}
+
+impl PartialEq for Replacement {
+    fn eq(&self, other: &Self) -> bool {
+        self.get() == other.get()
+    }
+}
+
+impl Eq for Replacement {}
 
 /// The files that the boot service has, by their digests in all banks.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -162,6 +206,20 @@ pub struct Program {
     pub origin: String,
     /// The log says that it came from a disk, or it is an application that ran as a boot option or after one.
     pub from_disk: bool,
+}
+
+impl Program {
+    /// Returns the PCI path of the card whose option ROM the log says this is. No wipe removes such a program.
+    #[must_use]
+    pub fn card(&self) -> Option<&str> {
+        const DRIVERS_PCR: u32 = 2;
+        if self.from_disk || self.pcr != DRIVERS_PCR {
+            return None;
+        }
+        let path = self.origin.strip_suffix("/OptionRom").unwrap_or(&self.origin);
+        let last_node = path.rsplit('/').next()?;
+        if last_node.starts_with("Pci(") { Some(path) } else { None }
+    }
 }
 
 /// What a TPM has signed of a boot.
@@ -213,6 +271,21 @@ pub enum Evidence {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_a_driver_whose_path_ends_at_a_pci_device_is_a_cards() {
+        for (origin, pcr, from_disk, card) in [
+            ("Pci(0x1,0x0)/Pci(0x0,0x1)/OptionRom", 2, false, Some("Pci(0x1,0x0)/Pci(0x0,0x1)")),
+            ("Pci(0x3,0x0)", 2, false, Some("Pci(0x3,0x0)")),
+            ("Pci(0x3,0x0)/OptionRom", 4, false, None),
+            ("Pci(0x3,0x0)/Disk/Pci(0x3,0x0)/OptionRom", 2, true, None),
+            ("Pci(0x3,0x0)/driver.efi", 2, false, None),
+            ("Pci(0x3,0x0)/Http", 2, false, None),
+        ] {
+            let program = Program { digest: Digest::of(&[0; 32]), pcr, origin: origin.to_owned(), from_disk };
+            assert_eq!(program.card(), card, "{origin}");
+        }
+    }
 
     #[test]
     fn a_digest_is_read_as_tools_print_it() {

@@ -30,3 +30,15 @@ cases:
   - name: an operator's request is not
     facts: { requests.host_reprovision: true, requests.update_queued: true }
     expect: { wait: Waiting for an update slot, does: [] }
+  - name: the first host with a BMC's file is restarted
+    facts: { updates.unproven: true, updates.restart_due: true }
+    expect: { wait: to prove its new firmware, does: [redfish.force_restart] }
+  - name: unless it was switched off
+    facts: { updates.unproven: true, updates.restart_due: true, bmc.last_power_request: "off" }
+    expect: { wait: Nothing is requested, does: [] }
+  - name: a host that boots with new firmware is left alone
+    facts: { updates.unproven: true, state.elapsed: 1199 }
+    expect: { wait: Nothing is requested, does: [] }
+  - name: one that does not come up is restarted
+    facts: { updates.unproven: true, state.elapsed: 1200 }
+    expect: { wait: to prove its new firmware, does: [redfish.force_restart] }

@@ -23,13 +23,15 @@ use crate::{
 
 /// The node of the BMC network.
 const BMC_NODE: &str = "bmc";
+/// The BMC's inventory has the version of the BIOS here.
+const BIOS: &str = "/redfish/v1/UpdateService/FirmwareInventory/2";
 /// Interval at which the machine follows its BMC.
 const POLL: Duration = Duration::from_millis(100);
 
 /// What the command line asks of the script.
 #[derive(clap::Args)]
 pub(crate) struct Walk {
-    /// Stops after this step: site, discover, ready, checksum, install, login, restart, spoil, release, second or outage
+    /// Stops after this step: site, discover, ready, bios, checksum, install, login, restart, spoil, release, second or outage
     #[arg(long, value_name = "STEP")]
     until: Option<String>,
     /// The machine has no DPU, and is on a flat network. Its steps are site, discover, ready, install and release
@@ -112,9 +114,10 @@ async fn start_bmcs(machine: &Machine, without_dpu: bool) -> Result<VendorBmc> {
     Ok(host)
 }
 
-/// Makes the machine follow the resets of its BMC until the script ends.
+/// Makes the machine follow the resets and BIOS updates of its BMC until the script ends.
 async fn switch_power(bmc: &VendorBmc, system: &str, mut script: Child) -> Result<ExitStatus> {
     let power = || (bmc.boots(), bmc.property(system, "/PowerState").is_some_and(|state| state == "On"));
+    let delivered_bios = bmc.property(BIOS, "/Version");
     let mut before = power();
     loop {
         if let Some(status) = script.try_wait()? {
@@ -122,6 +125,10 @@ async fn switch_power(bmc: &VendorBmc, system: &str, mut script: Child) -> Resul
         }
         let now @ (_, is_on) = power();
         if now != before {
+            if bmc.property(BIOS, "/Version") != delivered_bios {
+                let flashed = Command::new(file("power")).arg("flash").status()?;
+                ensure!(flashed.success(), "the machine does not get its new BIOS: {flashed}");
+            }
             let switched = Command::new(file("power")).arg(if is_on { "cycle" } else { "off" }).status()?;
             ensure!(switched.success(), "the machine does not follow its BMC: {switched}");
             before = now;

@@ -6,15 +6,15 @@ use fleet::{
     validation::RUN,
 };
 use rules::{Attestation, Measurement, TpmStatus, Validation};
-use types::measured_boot::{Evidence, TpmFault};
+use types::measured_boot::{Evidence, Policy, Program, TpmFault};
 
 /// The area `attestation`. Where the controller measures boots, its own facts replace those that a service has `reported`.
 pub(super) fn attestation(record: &HostRecord, site: &rules::Site, reported: Attestation) -> Attestation {
-    let Some(policy) = &site.boot_policy else { return reported };
+    let Some(policy) = site.boot_policy.as_ref().map(Policy::current) else { return reported };
     let Attestation { spdm, clear_refused, .. } = reported;
     let mut facts = Attestation { spdm, clear_refused, redo: true.into(), ..Attestation::default() };
     facts.measurement = Measurement::Discovered.into();
-    let Some(verdict) = Verdict::of(record, policy) else { return facts };
+    let Some(verdict) = Verdict::of(record, &policy) else { return facts };
     let distrust = verdict.distrust();
     facts.redo = (distrust.is_some() && !verdict.never_had_tpm()).into();
     facts.tpm = Some(match verdict.evidence {
@@ -42,8 +42,9 @@ pub(super) fn attestation(record: &HostRecord, site: &rules::Site, reported: Att
             (quoted.image_fault.is_none().into(), quoted.log_fault.is_none().into());
         let has_new = quoted.programs.iter().any(|program| verdict.is_new(program));
         facts.firmware_changed = (has_new || verdict.former_pcr0().is_some()).into();
-        // New firmware brings new drivers.
-        let is_added = |program| verdict.is_new(program) && verdict.former_pcr0().is_none();
+        // A new BIOS brings new drivers, and no wipe removes a card's.
+        let is_added =
+            |program: &Program| verdict.is_new(program) && verdict.former_pcr0().is_none() && program.card().is_none();
         let mut unknown = quoted.programs.iter().filter(|program| !verdict.is_approved(program));
         facts.foreign_program = unknown.any(|program| program.from_disk || is_added(program)).into();
     }
@@ -69,7 +70,8 @@ pub(super) fn faults(record: &HostRecord, snapshot: &rules::Snapshot) -> Vec<Str
     let mut faults = Vec::new();
     let site = &snapshot.site;
     let is_enforced = snapshot.attestation.reported && site.attestation.known() == Some(&true);
-    let verdict = site.boot_policy.as_ref().filter(|_| is_enforced).and_then(|policy| Verdict::of(record, policy));
+    let policy = if is_enforced { site.boot_policy.as_ref().map(Policy::current) } else { None };
+    let verdict = policy.as_ref().and_then(|policy| Verdict::of(record, policy));
     let verdict = verdict.filter(|verdict| !verdict.never_had_tpm() || !snapshot.failure.cause.is_empty());
     faults.extend(verdict.and_then(|verdict| verdict.distrust()).map(|why| format!("its boot is not trusted: {why}")));
     if !snapshot.validation.running.is_empty() {

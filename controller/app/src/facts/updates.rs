@@ -8,6 +8,8 @@ use fleet::{
     hardware::Standing,
 };
 
+use crate::firmware::reboot;
+
 /// What was stored before the site turned the driver off counts for nothing.
 pub(super) fn updates(record: &HostRecord, site: &rules::Site) -> rules::Updates {
     let standing = site.firmware_check.then(|| Standing::of(record)).flatten().unwrap_or_default();
@@ -18,6 +20,9 @@ pub(super) fn updates(record: &HostRecord, site: &rules::Site) -> rules::Updates
     let is_own = |kind| record.request(kind).is_some_and(|request| request.argument(Request::AUTOMATIC).is_some());
     // What a tenant is offered is not for the rules to begin.
     let may_begin = |kind| record.instance.is_none() && standing.offers(record, kind);
+    let awaits_boot = site.firmware_check && reboot::is_awaited(record, site);
+    let is_first = standing.first_trials().next().is_some();
+    let is_free = record.instance.is_none();
     rules::Updates {
         host_outdated: outdated(false),
         dpus_outdated: outdated(true),
@@ -26,5 +31,7 @@ pub(super) fn updates(record: &HostRecord, site: &rules::Site) -> rules::Updates
         dpus_may_begin: may_begin(DpuReprovision),
         host_requested: is_own(HostReprovision),
         dpus_requested: is_own(DpuReprovision),
+        unproven: is_free && (awaits_boot || is_first),
+        restart_due: is_free && standing.is_restart_due && standing.is_fresh(record),
     }
 }

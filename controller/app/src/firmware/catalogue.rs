@@ -47,6 +47,16 @@ pub struct Component {
     pub method: UpdateMethod,
 }
 
+impl Component {
+    /// The images that its BMC installs.
+    pub(super) fn images(&self) -> &[Image] {
+        match &self.method {
+            UpdateMethod::Upload(images) => images,
+            UpdateMethod::Script | UpdateMethod::Scout | UpdateMethod::Manual => &[],
+        }
+    }
+}
+
 /// How a component is updated.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum UpdateMethod {

@@ -7,9 +7,10 @@ use bmc::{BmcClient, FirmwareImage, ImageSource};
 use store::DirtyHosts;
 
 use super::{
-    catalogue::{Catalogue, Component, Image, UpdateMethod},
+    catalogue::{Catalogue, Component, Image},
     files::{ImageFault, ImageFiles},
     step::{DpuUpdate, UpdateStep},
+    target,
     uploads::Uploads,
 };
 
@@ -87,6 +88,10 @@ impl FirmwareUpdates {
         let Some(image) = catalogue.dpu(&update.model).and_then(|entry| entry.file(&component)) else {
             return Err(ImageError::Gone { component, file: 1 });
         };
+        let wanted = target::of_dpu(&component, &update.version, Some(image));
+        if update.target.as_ref().is_some_and(|chosen| *chosen != wanted) {
+            return Err(ImageError::Gone { component, file: 1 });
+        }
         let inventory = bmc::inventory_of(bmc::Class::BlueField, &component).unwrap_or_default().to_owned();
         Ok(FirmwareImage { component, inventory, source: self.checked_source(image).await? })
     }
@@ -96,20 +101,13 @@ impl FirmwareUpdates {
         let gone = || ImageError::Gone { component: step.component.clone(), file: step.file + 1 };
         let catalogue = self.catalogue();
         let component = step.component(&catalogue).ok_or_else(gone)?;
+        if step.is_superseded(&catalogue) {
+            return Err(gone());
+        }
         let image = component.images().get(step.file).ok_or_else(gone)?;
         let source = self.checked_source(image).await?;
         let (name, inventory) = (component.name.clone(), component.inventory.clone());
         let more = step.file + 1 < component.images().len();
         Ok((FirmwareImage { component: name, inventory, source }, more))
-    }
-}
-
-impl Component {
-    /// The images that its BMC installs.
-    fn images(&self) -> &[Image] {
-        match &self.method {
-            UpdateMethod::Upload(images) => images,
-            UpdateMethod::Script | UpdateMethod::Scout | UpdateMethod::Manual => &[],
-        }
     }
 }

@@ -117,7 +117,7 @@ fn is_overtaken(share: &mut FreeShare, site: &SiteCache, queries: &RuleQueries, 
     let is_rival =
         |other: &HostRecord| other.host.instance_type == record.host.instance_type && other.has_periodic_work_slot();
     record.due_updates().all(|request| request.argument(Request::AUTOMATIC).is_some())
-        && site.all().iter().any(|other| is_rival(other))
+        && site.hosts_with_update_slots().iter().any(|other| is_rival(other))
         && !share.can_spare(site, queries, record)
 }
 

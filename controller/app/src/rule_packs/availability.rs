@@ -114,6 +114,9 @@ pub(super) fn obstacle(rules: &RuleSet, snapshot: &Snapshot) -> Option<String> {
     if let Some((alert, classification)) = rules.prevented_by(Prevented::Allocation, snapshot) {
         return Some(format!("alert {} has {classification}", alert.id));
     }
+    if let Some(alert) = unproven_firmware(snapshot) {
+        return Some(alert.message);
+    }
     if let Some(alert) = unclean_port(rules, snapshot) {
         return Some(alert.message);
     }
@@ -146,10 +149,20 @@ fn blocker(rules: &RuleSet, host: &HostRecord, snapshot: &Snapshot, allow_unheal
     let alert = if allow_unhealthy { None } else { rules.prevented_by(Prevented::Allocation, snapshot) };
     let alert = alert.map(|(alert, classification)| Blocker::Alert(Box::new(alert), classification.to_owned()));
     let alert = alert.or_else(|| {
-        let alert = unclean_port(rules, snapshot)?;
+        let unproven = if allow_unhealthy { None } else { unproven_firmware(snapshot) };
+        let alert = unclean_port(rules, snapshot).or(unproven)?;
         Some(Blocker::Alert(Box::new(alert), rules.purposes().name_to_raise(Purpose::OutOfService).to_owned()))
     });
     alert.or_else(|| host.lacks_primary_dpu().then_some(Blocker::NoPrimaryDpu))
+}
+
+/// Returns the alert of a host whose new firmware may not work. It also applies under rules that do not raise it.
+fn unproven_firmware(snapshot: &Snapshot) -> Option<HealthAlert> {
+    if !snapshot.updates.unproven {
+        return None;
+    }
+    let message = "The host has yet to prove its new firmware".to_owned();
+    Some(HealthAlert { id: "FirmwareUnproven".to_owned(), message, ..HealthAlert::default() })
 }
 
 /// An InfiniBand port that may be in a partition. This applies regardless of the rules, and of `allow_unhealthy`.

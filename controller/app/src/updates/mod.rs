@@ -2,11 +2,13 @@
 //!
 //! ```text
 //! survey     reads a host's BMCs
+//! proof      whether a host has proven its new firmware
 //! offers     who may begin. Pure
 //! watch      the driver `updates`
 //! ```
 
 mod offers;
+mod proof;
 mod survey;
 mod watch;
 

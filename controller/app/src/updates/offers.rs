@@ -4,7 +4,7 @@ use std::collections::{BTreeSet, HashMap};
 
 use fleet::{
     RequestKind::{self, DpuReprovision, HostReprovision},
-    hardware::{Installed, Standing},
+    hardware::{Installed, Standing, Trial},
 };
 
 use crate::{firmware::progress::Progress, periodic_work};
@@ -12,7 +12,7 @@ use crate::{firmware::progress::Progress, periodic_work};
 /// What a host does, the busiest first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Use {
-    /// It is in an update, or in periodic work.
+    /// It is in an update, has yet to prove one, or is in periodic work.
     Updating,
     /// It is free, and an update is requested.
     Requested,
@@ -36,11 +36,14 @@ impl Host<'_> {
     /// What a request would install, if that is something and nothing forbids it.
     fn updates(&self, kind: RequestKind, progress: &Progress) -> Option<BTreeSet<String>> {
         let own: Vec<&Installed> = self.standing.outdated().filter(|one| one.request() == kind).collect();
-        let updates: BTreeSet<_> = own.iter().map(|one| one.update()).collect();
-        let is_stopped =
-            |update: &String| progress.stopped.contains_key(update) || self.standing.failed.contains(update);
+        let updates: BTreeSet<_> = own.iter().map(|one| one.key()).collect();
+        let has_failed = |one: &Installed| {
+            let failed = &self.standing.failed;
+            !failed.is_empty() && (failed.contains(&one.key()) || failed.contains(&one.update()))
+        };
+        let is_stopped = own.iter().any(|one| progress.stopped_by(one).is_some() || has_failed(one));
         let is_possible = self.is_read && self.standing.fault.is_empty() && own.iter().all(|one| !one.by_hand);
-        (is_possible && !updates.is_empty() && !updates.iter().any(is_stopped)).then_some(updates)
+        (is_possible && !updates.is_empty() && !is_stopped).then_some(updates)
     }
 }
 
@@ -54,9 +57,11 @@ pub(super) fn offers(hosts: &[Host<'_>], progress: &Progress, percent_free: usiz
     let mut order: Vec<_> = hosts.iter().enumerate().collect();
     order.sort_by_key(|(_, host)| (host.used, host.standing.offered.is_empty()));
     let mut all = vec![Vec::new(); hosts.len()];
-    // A try lasts until its result has been read.
-    let mut on_trial: BTreeSet<_> =
-        hosts.iter().flat_map(|host| &host.standing.tried - &host.standing.failed).collect();
+    let mut on_trial = BTreeSet::new();
+    for Host { standing, .. } in hosts {
+        let begun = standing.tried.iter().cloned().chain(standing.trials.iter().map(Trial::key));
+        on_trial.extend(begun.filter(|update| !standing.failed.contains(update)));
+    }
     for (place, host) in order {
         let possible = [HostReprovision, DpuReprovision].map(|kind| Some((kind, host.updates(kind, progress)?)));
         let mut possible = possible.into_iter().flatten();
@@ -114,7 +119,7 @@ mod tests {
         assert_eq!(offered(&[Free, Free, Updating, Free], &progress, 50), [0]);
         assert_eq!(offered(&[Free], &progress, 50), [0]);
         assert_eq!(offered(&[Free, Free], &progress, 100), [0; 0]);
-        progress.stopped.insert(UPDATE.into(), vec!["h".into()]);
+        progress.stopped.insert(UPDATE.into(), ["h".to_owned()].into());
         assert_eq!(offered(&[Rented, Requested, Free], &progress, 0), [0; 0]);
     }
 }

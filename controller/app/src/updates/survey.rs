@@ -1,11 +1,16 @@
 //! Reads the versions that the catalogue names from a host's BMCs.
 
 use bmc::{Access, BmcClient, BmcError, Class};
-use fleet::{HostRecord, hardware::Installed};
+use fleet::{
+    HostRecord,
+    hardware::{FirmwareTarget, Installed},
+};
 
-use crate::firmware::{Catalogue, UpdateMethod};
+use crate::firmware::{
+    Catalogue, UpdateMethod,
+    target::{self, short},
+};
 
-const MAX_TEXT_LENGTH: usize = 80;
 const IMAGE: &str = "image";
 
 /// What one host has.
@@ -16,14 +21,14 @@ pub(super) struct Survey {
     pub(super) faults: Vec<String>,
 }
 
-fn short(text: &str) -> String {
-    types::first_chars(&types::one_line(text.trim()), MAX_TEXT_LENGTH)
-}
-
-fn installed(model: &str, component: &str, version: &str, wanted: &str) -> Installed {
+fn installed(model: &str, version: &str, target: FirmwareTarget) -> Installed {
     let mut one = Installed::default();
-    (one.model, one.component, one.version, one.wanted) =
-        (short(model), short(component), short(version), short(wanted));
+    one.model = short(model);
+    one.version = short(version);
+    one.of_dpu = target.of_dpu;
+    one.component = target.component;
+    one.wanted = target.version;
+    one.file = target.file;
     one
 }
 
@@ -67,7 +72,7 @@ impl Survey {
             };
             let first = reported.iter().find(|member| bmc::fits(&component.inventory, &member.id));
             let version = older.or(first.map(|member| member.version.as_str())).unwrap_or_default();
-            let mut one = installed(&model, &component.name, version, &component.version);
+            let mut one = installed(&model, version, target::of_host(component));
             (one.is_outdated, one.by_hand) = (older.is_some(), component.method == UpdateMethod::Manual);
             self.installed.push(one);
         }
@@ -96,11 +101,10 @@ impl Survey {
                 self.faults.push(format!("a DPU's BMC does not tell the version of `{component}`"));
                 continue;
             };
-            let mut one = installed(&model, component, &version, wanted);
-            one.of_dpu = true;
+            let file = entry.and_then(|entry| entry.file(component));
+            let mut one = installed(&model, &version, target::of_dpu(component, wanted, file));
             one.is_outdated = if component == IMAGE { !version.contains(wanted) } else { version != wanted };
-            one.by_hand =
-                matches!(component, "bmc" | "cec") && entry.is_none_or(|entry| entry.file(component).is_none());
+            one.by_hand = matches!(component, "bmc" | "cec") && file.is_none();
             self.installed.push(one);
         }
         Ok(())

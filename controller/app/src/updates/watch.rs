@@ -8,7 +8,11 @@ use std::{
 
 use async_trait::async_trait;
 use bmc::BmcClient;
-use fleet::{FindingId, HostRecord, SiteCache, config::FirmwareUpdateSettings, hardware::Standing};
+use fleet::{
+    FindingId, HostRecord, SiteCache,
+    config::FirmwareUpdateSettings,
+    hardware::{Installed, Standing},
+};
 use proto::MachineId;
 use rules::{Prevented, Purpose, RuleSet};
 use sha2::{Digest as _, Sha256};
@@ -18,6 +22,7 @@ use types::{Timestamp, steady_now};
 
 use super::{
     offers::{Host, Use, offers},
+    proof::{Proofs, is_read_since_boot, last_boot},
     survey::Survey,
 };
 use crate::{
@@ -27,7 +32,8 @@ use crate::{
     facts,
     firmware::{
         Catalogue, FirmwareUpdates,
-        progress::{Progress, after_survey, follow},
+        progress::Progress,
+        trials::{after_survey, follow},
     },
     periodic_work,
     site::Site,
@@ -43,6 +49,8 @@ const LONGEST_RETRY_PAUSE: Duration = Duration::from_secs(600);
 /// Passes begin this many times their own length apart, so they take at most a twentieth of a core.
 const REST_FACTOR: u32 = 20;
 const HOSTS_PER_COMMIT: usize = 100;
+/// This counts up when surveys store more than before, so that an upgraded site reads its hosts again.
+const SURVEY_FORMAT: u32 = 2;
 
 /// The error is the text that operators see as the host's fault.
 type SurveyResult = Result<Survey, String>;
@@ -51,6 +59,8 @@ type SurveyResult = Result<Survey, String>;
 struct Running {
     /// The host's state had this version when the survey began.
     read_in: u64,
+    /// The host had last booted at this time.
+    last_boot: u64,
     /// The survey compares with the catalogue that has this digest.
     catalogue: String,
     task: JoinHandle<SurveyResult>,
@@ -74,6 +84,8 @@ pub struct UpdateWatch {
     rests_until: Instant,
     /// A pass awaits each survey, and spawns none.
     is_one_by_one: bool,
+    /// The last pass has left this many hosts whose deletion can leave a stop.
+    hosts_with_stops: Option<usize>,
 }
 
 impl UpdateWatch {
@@ -94,6 +106,7 @@ impl UpdateWatch {
             retries: HashMap::new(),
             rests_until: steady_now(),
             is_one_by_one: false,
+            hosts_with_stops: None,
         }
     }
 
@@ -105,11 +118,11 @@ impl UpdateWatch {
     }
 
     fn digest(&self, catalogue: &Catalogue) -> String {
-        let wanted = format!("{:?}", (&catalogue.hosts, &catalogue.dpus, &self.settings.dpu_image));
+        let wanted = format!("{:?}", (SURVEY_FORMAT, &catalogue.hosts, &catalogue.dpus, &self.settings.dpu_image));
         data_encoding::HEXLOWER.encode(&Sha256::digest(wanted)[..8])
     }
 
-    /// Takes in the survey of a host if that has ended, unless the host has moved meanwhile.
+    /// Takes in the survey of a host if that has ended, unless the host has moved or booted meanwhile.
     async fn end_survey(&mut self, record: &HostRecord, standing: &mut Standing) {
         let id = &record.host.id;
         let has_ended = self.running.get(id).is_some_and(|running| running.task.is_finished());
@@ -118,7 +131,7 @@ impl UpdateWatch {
         }
         let Some(running) = self.running.remove(id) else { return };
         let result = running.task.await.unwrap_or_else(|error| Err(error.to_string()));
-        if running.read_in == record.life.version.micros() {
+        if running.read_in == record.life.version.micros() && running.last_boot == last_boot(record) {
             self.take_in(record, standing, running.catalogue, result);
         }
     }
@@ -128,10 +141,10 @@ impl UpdateWatch {
         let id = &record.host.id;
         match result {
             Ok(survey) => {
-                after_survey(standing, survey.installed);
+                after_survey(standing, survey.installed, digest);
                 standing.read_in = record.life.version.micros();
                 standing.read_at = Timestamp::now().micros();
-                standing.catalogue = digest;
+                standing.read_after_boot = last_boot(record);
                 standing.fault = survey.faults.join("; ");
                 self.retries.remove(id);
             }
@@ -158,7 +171,7 @@ impl UpdateWatch {
         if self.running.len() >= MAX_SURVEYS || self.running.contains_key(id) || awaits_retry {
             return None;
         }
-        let permit = self.site.management().explore(site, &record.host.bmc).ok()?;
+        let permit = crate::sensors::admit(&self.site, site, record).ok()?;
         let bmc = Arc::clone(&self.bmc);
         let record = Arc::clone(record);
         let catalogue = Arc::clone(catalogue);
@@ -174,7 +187,7 @@ impl UpdateWatch {
         })
     }
 
-    fn use_of(&self, record: &HostRecord, switches: &rules::Site) -> Use {
+    fn use_of(&self, record: &HostRecord, standing: &Standing, switches: &rules::Site) -> Use {
         let rules = self.site.packs().rules().of(record);
         let state = &record.life.state;
         let is_withheld = || {
@@ -183,13 +196,45 @@ impl UpdateWatch {
         };
         let is_free = rules.is_for(Purpose::Free, state);
         let is_in_use = rules.is_for(Purpose::InUse, state);
+        let awaits_proof = standing.trials.iter().any(|trial| !standing.failed.contains(&trial.key()));
         match &record.instance {
             _ if rules.purposes().is_update(state.as_str()) => Use::Updating,
-            None if record.has_periodic_work_slot() => Use::Updating,
+            None if record.has_periodic_work_slot() || awaits_proof => Use::Updating,
+            _ if !standing.trials.is_empty() => Use::Other,
             Some(instance) if is_in_use && instance.deletion_requested_at.is_none() => Use::Rented,
             None if is_free && record.due_updates().next().is_some() => Use::Requested,
             None if is_free && !is_withheld() => Use::Free,
             _ => Use::Other,
+        }
+    }
+
+    /// Judges the trials of all hosts.
+    fn judge(&self, site: &SiteCache, records: &[Arc<HostRecord>], standings: &mut [Standing]) {
+        for standing in &mut *standings {
+            standing.waits_for.clear();
+            standing.is_restart_due = false;
+        }
+        if standings.iter().all(|standing| standing.trials.is_empty()) {
+            return;
+        }
+        let proofs = Proofs::new(&self.site, standings, self.settings.automatic);
+        for (record, standing) in records.iter().zip(standings) {
+            // Only the current record has the times of the last reports.
+            if !standing.trials.is_empty()
+                && let Some(current) = site.current(&record.host.id)
+            {
+                proofs.judge(&current, standing);
+            }
+        }
+    }
+
+    /// Notes what a host's offer covers. An update that has begun keeps what it had.
+    fn permit(&self, record: &HostRecord, standing: &mut Standing) {
+        let has_begun = record.due_updates().next().is_some()
+            && !self.site.packs().rules().of(record).is_for(Purpose::Free, &record.life.state);
+        if standing.read_at > 0 && !has_begun {
+            let covered = standing.installed.iter().filter(|one| standing.offered.contains(&one.request()));
+            standing.permitted = Some(covered.map(Installed::target).collect());
         }
     }
 
@@ -200,7 +245,7 @@ impl UpdateWatch {
             }
             return;
         }
-        let mut progress = Progress::default();
+        let mut progress = Progress::new(self.site.store().firmware_stops());
         let mut hosts = Vec::new();
         let switches = rules::Site { firmware_check: false, ..self.site.switches().clone() };
         for (record, standing) in records.iter().zip(&*standings) {
@@ -208,7 +253,7 @@ impl UpdateWatch {
             hosts.push(Host {
                 instance_type: record.host.instance_type.as_deref().unwrap_or_default(),
                 is_free: record.instance.is_none(),
-                used: self.use_of(record, &switches),
+                used: self.use_of(record, standing, &switches),
                 is_read: standing.is_fresh(record) && standing.catalogue == digest,
                 standing,
             });
@@ -236,8 +281,12 @@ impl UpdateWatch {
                 continue;
             }
             tx.put_finding(id, &Standing::FINDING.finding(standing, Timestamp::now())).await?;
+            let excused = Standing::excused(record);
             if standing.failed.is_empty() && Standing::EXCUSED.of(record).is_some() {
                 tx.remove_finding(id, FindingId::FIRMWARE_EXCUSED).await?;
+            } else if !excused.is_subset(&standing.failed) {
+                tx.put_finding(id, &Standing::EXCUSED.finding(&(&excused & &standing.failed), Timestamp::now()))
+                    .await?;
             }
         }
         tx.commit().await
@@ -255,18 +304,25 @@ fn check_identities(record: &HostRecord) -> Result<(), String> {
     Ok(())
 }
 
-/// Whether a host's BMCs are to be read. While it is on its way somewhere, only a changed catalogue is a reason.
+/// Counts the hosts whose deletion can leave a stop.
+fn count_hosts_with_stops(standings: &[Standing]) -> usize {
+    standings.iter().filter(|standing| !standing.failed.is_empty() || !standing.trials.is_empty()).count()
+}
+
+/// Whether a host's BMCs are to be read. While it is on its way somewhere, only a changed catalogue or the end of an update
+/// is a reason.
 fn is_due(record: &HostRecord, rules: &RuleSet, standing: &Standing, digest: &str) -> bool {
     let state = &record.life.state;
     let has_other_catalogue = standing.catalogue != digest;
+    let awaits_reading = !standing.trials.is_empty() && !is_read_since_boot(record, standing);
     if rules.is_for(Purpose::Free, state) || rules.is_for(Purpose::InUse, state) {
         let is_old = Timestamp::now().since(Timestamp::from_micros(standing.read_at)) > READ_AGAIN;
-        return has_other_catalogue || is_old || !standing.is_fresh(record);
+        return has_other_catalogue || is_old || awaits_reading || !standing.is_fresh(record);
     }
     let is_set_up = standing.read_at > 0 || record.instance.is_some();
-    has_other_catalogue
-        && is_set_up
-        && standing.tried.is_empty()
+    let has_new_target = has_other_catalogue && is_set_up && standing.tried.is_empty();
+    let has_ended_update = awaits_reading && record.due_updates().next().is_none();
+    (has_new_target || has_ended_update)
         && !rules.purposes().is_update(state.as_str())
         && !rules.is_for(Purpose::Decommissioning, state)
 }
@@ -304,6 +360,10 @@ impl Driver for UpdateWatch {
             records.push(record);
             before.push(standing);
         }
+        // Only this driver writes standings, so another count means that such a host has been deleted.
+        if self.hosts_with_stops.take() != Some(count_hosts_with_stops(&before)) {
+            self.site.store().load_firmware_stops().await?;
+        }
         let mut standings = before.clone();
         for (record, standing) in records.iter().zip(&mut standings) {
             let rules = self.site.packs().rules().of(record);
@@ -318,11 +378,20 @@ impl Driver for UpdateWatch {
                 self.take_in(record, standing, digest.clone(), result);
             } else {
                 let read_in = record.life.version.micros();
-                let running = Running { read_in, catalogue: digest.clone(), task: tokio::spawn(survey) };
+                let running = Running {
+                    read_in,
+                    last_boot: last_boot(record),
+                    catalogue: digest.clone(),
+                    task: tokio::spawn(survey),
+                };
                 self.running.insert(record.host.id.clone(), running);
             }
         }
+        self.judge(&site, &records, &mut standings);
         self.offer(&records, &mut standings, &digest);
+        for (record, standing) in records.iter().zip(&mut standings) {
+            self.permit(record, standing);
+        }
         self.rests_until = began + steady_now().duration_since(began) * REST_FACTOR;
         let mut changed = Vec::new();
         for (place, standing) in standings.iter().enumerate() {
@@ -335,6 +404,7 @@ impl Driver for UpdateWatch {
         for some in changed.chunks(HOSTS_PER_COMMIT) {
             self.store(some).await?;
         }
+        self.hosts_with_stops = Some(count_hosts_with_stops(&standings));
         Ok(())
     }
 }

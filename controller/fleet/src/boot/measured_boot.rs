@@ -8,7 +8,7 @@ use types::{
 };
 
 use super::record::{EVIDENCE, PINNED, Pinned};
-use crate::records::HostRecord;
+use crate::records::{FindingId, HostRecord};
 
 /// Programs that one message names.
 const MAX_NAMED: usize = 3;
@@ -25,6 +25,8 @@ pub struct Verdict<'a> {
     pub pinned: Option<Pinned>,
     /// Of the bundles with the host's PCR 0, the smallest that has all its programs, or else the one that lacks fewest.
     pub bundle: Option<&'a Bundle>,
+    /// The firmware that the controller has installed since the host's last trusted boot and its last tenant.
+    own_update: Option<String>,
 }
 
 /// Why a boot is not trusted.
@@ -66,7 +68,9 @@ impl<'a> Verdict<'a> {
             let candidates = policy.bundles.iter().filter(|bundle| bundle.pcr0 == quoted.pcr0);
             bundle = candidates.min_by_key(|bundle| (lacks(bundle), bundle.programs.len(), bundle.state));
         }
-        Some(Self { evidence: found.value, at: found.at, pinned: PINNED.of(record).map(|pinned| pinned.value), bundle })
+        let pinned = PINNED.of(record).map(|pinned| pinned.value);
+        let own_update = own_update(record, pinned.as_ref(), found.at);
+        Some(Self { evidence: found.value, at: found.at, pinned, bundle, own_update })
     }
 
     /// The valid quote, if there is one.
@@ -113,6 +117,24 @@ impl<'a> Verdict<'a> {
         self.pinned.as_ref()?.trusted.as_ref()
     }
 
+    /// Says which card has changed since the last trusted boot, and whether the site's own update accounts for a change.
+    /// The text continues a message.
+    fn account_of_change(&self, quoted: &Quoted) -> String {
+        let new = quoted.programs.iter().filter(|program| self.is_new(program) && !self.is_approved(program));
+        let cards: BTreeSet<&str> = new.filter_map(Program::card).collect();
+        let mut text = String::new();
+        for card in cards.iter().take(MAX_NAMED) {
+            text += &format!("; the card at {card} has a new option ROM");
+        }
+        if cards.is_empty() && self.former_pcr0().is_none() {
+            return text;
+        }
+        match &self.own_update {
+            Some(update) => format!("{text}; the site has installed {update} since its last trusted boot"),
+            None => format!("{text}; the controller knows no update that explains the change"),
+        }
+    }
+
     /// Why the boot is not trusted; `None` if it is.
     #[must_use]
     pub fn distrust(&self) -> Option<Distrust> {
@@ -142,16 +164,31 @@ impl<'a> Verdict<'a> {
                 unknown.retain(|program| program.from_disk);
                 let disk =
                     if unknown.is_empty() { String::new() } else { format!(", and it has run {}", named(&unknown)) };
-                Some(Distrust::Pending(format!("no bundle has its firmware, PCR 0 {:.12}{disk}", quoted.pcr0)))
+                Some(Distrust::Pending(format!(
+                    "no bundle has its firmware, PCR 0 {:.12}{disk}{}",
+                    quoted.pcr0,
+                    self.account_of_change(quoted)
+                )))
             }
             Some(bundle) if !unknown.is_empty() => Some(Distrust::Pending(format!(
-                "it has run what the bundle {} lacks: {}",
+                "it has run what the bundle {} lacks: {}{}",
                 bundle.name,
-                named(&unknown)
+                named(&unknown),
+                self.account_of_change(quoted)
             ))),
             Some(Bundle { state: BundleState::Active, .. }) => None,
             Some(Bundle { state: BundleState::Retired, name, .. }) => Some(Distrust::Retired(name.clone())),
             Some(Bundle { name, .. }) => Some(Distrust::Revoked(name.clone())),
         }
     }
+}
+
+/// Names the firmware for which the controller has restarted a host between its last trusted boot and `measured_at`.
+fn own_update(record: &HostRecord, pinned: Option<&Pinned>, measured_at: Timestamp) -> Option<String> {
+    let trusted_at = pinned?.trusted_at?;
+    let restart = record.finding(&record.host.id, FindingId::FIRMWARE_RESTART)?;
+    if restart.at.micros() < trusted_at || restart.at > measured_at {
+        return None;
+    }
+    restart.value.as_str().map(str::to_owned)
 }

@@ -50,13 +50,16 @@ pub struct Pinned {
     pub bank: Bank,
     /// PCR 0 and the programs of the last trusted boot before that of [`EVIDENCE`].
     pub trusted: Option<(Digest, BTreeSet<Digest>)>,
+    /// When that boot was measured, in microseconds.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub trusted_at: Option<u64>,
 }
 
 impl Pinned {
     /// A TPM of which no boot was trusted yet.
     #[must_use]
     pub fn new(key: Digest, bank: Bank) -> Self {
-        Self { key, bank, trusted: None }
+        Self { key, bank, trusted: None, trusted_at: None }
     }
 }
 

@@ -41,7 +41,7 @@ pub(super) struct CachedHosts {
     /// Hosts with a DPU that runs a version which the site never assigned.
     pub with_fenced_dpu: HashSet<MachineId>,
     /// The state of each host that was granted an update slot.
-    with_update_slot: HashMap<MachineId, StatePath>,
+    pub with_update_slot: HashMap<MachineId, StatePath>,
     /// The host of each DPU's name and of each machine's address, by their hash, which takes less memory.
     unique: HashMap<u64, MachineId>,
     /// The IP addresses of all BMCs.

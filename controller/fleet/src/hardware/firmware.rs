@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use crate::records::{FindingId, HostRecord, RequestKind, TypedFinding};
+use super::firmware_trial::{FirmwareTarget, Trial};
+use crate::records::{FindingId, HostRecord, Request, RequestKind, TypedFinding};
 
 /// One component of a host or of its DPUs.
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -25,6 +26,9 @@ pub struct Installed {
     pub is_outdated: bool,
     /// The catalogue has no way to do that without a person.
     pub by_hand: bool,
+    /// A digest of the files that install the wanted version. It is empty if the controller sends none.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub file: String,
 }
 
 impl Installed {
@@ -34,6 +38,23 @@ impl Installed {
         format!("{} {} {}", self.model, self.component, self.wanted)
     }
 
+    /// Returns what the catalogue wants it to get.
+    #[must_use]
+    pub fn target(&self) -> FirmwareTarget {
+        FirmwareTarget {
+            of_dpu: self.of_dpu,
+            component: self.component.clone(),
+            version: self.wanted.clone(),
+            file: self.file.clone(),
+        }
+    }
+
+    /// Returns the [key](FirmwareTarget::key) of its update.
+    #[must_use]
+    pub fn key(&self) -> String {
+        self.target().key(&self.model)
+    }
+
     /// The request that updates it.
     #[must_use]
     pub fn request(&self) -> RequestKind {
@@ -41,7 +62,7 @@ impl Installed {
     }
 }
 
-/// What is known of a host's firmware. Updates are named as by [`Installed::update`].
+/// What is known of a host's firmware. Updates are named as by [`Installed::key`].
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]
@@ -60,10 +81,23 @@ pub struct Standing {
     pub tried: BTreeSet<String>,
     /// Those that have failed.
     pub failed: BTreeSet<String>,
-    /// Those that it has got.
+    /// Those that it has proven.
     pub reached: BTreeSet<String>,
     /// The request that the rules may make now, or to which its tenant may consent.
     pub offered: Vec<RequestKind>,
+    /// What that offer covers. It lasts through the update, and is `None` in what release 0.4.0 has stored.
+    pub permitted: Option<Vec<FirmwareTarget>>,
+    /// The updates that the host has yet to prove, at most one for each component.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub trials: Vec<Trial>,
+    /// What their proof waits for, for operators.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub waits_for: String,
+    /// Their proof needs a restart of the host.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_restart_due: bool,
+    /// When the host had last reported a boot before its BMCs were read, in microseconds.
+    pub read_after_boot: u64,
 }
 
 impl Standing {
@@ -95,6 +129,21 @@ impl Standing {
     #[must_use]
     pub fn offers(&self, record: &HostRecord, kind: RequestKind) -> bool {
         self.is_fresh(record) && self.offered.contains(&kind)
+    }
+
+    /// True if the host's update may install this. Only an operator's request covers whatever the catalogue names.
+    #[must_use]
+    pub fn permits(&self, record: &HostRecord, target: &FirmwareTarget) -> bool {
+        let kind = if target.of_dpu { RequestKind::DpuReprovision } else { RequestKind::HostReprovision };
+        let Some(request) = record.request(kind) else { return true };
+        let follows_offer =
+            request.argument(Request::AUTOMATIC).is_some() || request.argument(Request::OFFERED).is_some();
+        !follows_offer || self.permitted.as_ref().is_none_or(|permitted| permitted.contains(target))
+    }
+
+    /// Returns the keys of the updates that wait for this host's proof.
+    pub fn first_trials(&self) -> impl Iterator<Item = String> {
+        self.trials.iter().filter(|trial| trial.is_first).map(Trial::key)
     }
 
     /// The outdated components.

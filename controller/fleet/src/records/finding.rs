@@ -62,6 +62,10 @@ impl FindingId {
     pub const FIRMWARE_STEP: Self = Self("requested.firmware_step");
     /// Path of the BMC's firmware update task; null until the BMC has accepted the image.
     pub const FIRMWARE_TASK: Self = Self("requested.firmware_task");
+    /// The firmware files that a machine's BMC was last sent.
+    pub const FIRMWARE_SENT: Self = Self("requested.firmware_sent");
+    /// The host was restarted for the new firmware that the value names. A release ends this finding.
+    pub const FIRMWARE_RESTART: Self = Self("requested.firmware_restart");
     /// When the host entered the state in which the firmware inventory was last read.
     pub const FIRMWARE_READ: Self = Self("observed.firmware_read");
     /// Why the last read from a BMC failed; null if it succeeded.
@@ -118,6 +122,8 @@ impl FindingId {
     pub const ROLLOUT: Self = Self("rollout.reached");
     /// A tenant's system may run on the host. A restart or a power-off by the rules makes it false.
     pub const TENANT_SYSTEM: Self = Self("interlock.tenant_system");
+    /// A restore has lost whether the host was handed over. The value is true if the backup had it on the admin network.
+    pub const LOST_HAND_OVER: Self = Self("interlock.lost_hand_over");
     /// The host's quarantine is meant for its fenced DPUs, too.
     pub const FENCED_QUARANTINE: Self = Self("interlock.fenced_quarantine");
     /// Whether a DPU's operating system is running, as its BMC reports it.

@@ -74,6 +74,9 @@ impl Request {
     /// The argument of an update that the rules have requested. Callers cannot send it.
     pub const AUTOMATIC: &str = "automatic";
 
+    /// The argument of an update that the site has offered to a tenant. Callers cannot send it.
+    pub const OFFERED: &str = "offered";
+
     /// The value of an argument.
     #[must_use]
     pub fn argument(&self, name: &str) -> Option<&str> {

@@ -42,7 +42,7 @@ impl BundleArgs {
         for program in programs.iter().filter(|program| program.is_new) {
             terminal::warn(&format!("{} is new since the last trusted boot of {host}", program.origin));
         }
-        let name = self.name.unwrap_or_else(|| format!("firmware-{:.8}", boot.pcr0));
+        let name = self.name.unwrap_or_else(|| default_name(&boot, &programs));
         let digests: Vec<_> = programs.iter().map(|program| &program.digest).collect();
         let part = json!({"attestation": {"bundles": [{"name": name, "pcr0": boot.pcr0, "programs": digests}]}});
         format.answer(&part, |_| {
@@ -57,6 +57,15 @@ impl BundleArgs {
                 programs.iter().map(|program| format!("    - \"{}\"  # {}", program.digest, comment(&program.origin)));
             std::iter::once(head).chain(lines).collect::<Vec<_>>().join("\n")
         })
+    }
+}
+
+/// Names a bundle after its PCR 0. If the site has one with that already, a program that it lacks tells them apart.
+fn default_name(boot: &HostAttestation, programs: &[&MeasuredProgram]) -> String {
+    let name = format!("firmware-{:.8}", boot.pcr0);
+    match programs.iter().find(|program| !program.approved) {
+        Some(added) if !boot.bundle.is_empty() => format!("{name}-{:.8}", added.digest),
+        _ => name,
     }
 }
 

@@ -48,6 +48,7 @@ impl View for FirmwareVersions {
         html! {
             section {
                 (table(&heads, self.versions.iter().map(row), "No versions are known. They need a catalogue and [firmware_updates]."))
+                @for proof in &self.awaited_proofs { p { (clipped(proof, 400)) " " (runbook("FirmwareUnproven")) } }
                 @if self.unread > 0 { p { "Hosts that are not compared: " (self.unread) } }
                 @for fault in &self.faults { p.muted { (clipped(fault, 400)) } }
             }

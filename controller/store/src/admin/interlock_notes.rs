@@ -1,9 +1,9 @@
 //! What interlocks know of the site as a whole: whether its database may have lost tenants, and how many the rules have
 //! interrupted. It is stored in notes of the site, and asked in memory.
 
-use std::sync::{MutexGuard, PoisonError};
+use std::sync::{MutexGuard, PoisonError, atomic::Ordering};
 
-use fleet::Interruptions;
+use fleet::{Interruptions, hardware::FirmwareStops};
 use types::Timestamp;
 
 use crate::{
@@ -15,6 +15,8 @@ use crate::{
 /// Site note with the time at which the database began empty, in microseconds, or with [`DECLARED`].
 const EMPTY_START: &str = "empty_start";
 const DECLARED: &str = "declared new";
+/// Site note that exists once something has shown that the site had another database before this one began empty.
+const LOST_DATABASE: &str = "lost_database";
 /// Site note with the time of the last restore, in microseconds. It outlasts the pause.
 pub(super) const LAST_RESTORE: &str = "last_restored_at";
 /// Site note with [`Interruptions`], as JSON.
@@ -54,6 +56,10 @@ impl Tx {
         self.put_site_note(EMPTY_START, DECLARED).await
     }
 
+    pub(super) async fn note_lost_database(&mut self) -> Result<()> {
+        self.put_site_note(LOST_DATABASE, "").await
+    }
+
     async fn time_note(&mut self, name: &str) -> Result<Option<Timestamp>> {
         Ok(self.site_note(name).await?.and_then(|note| note.parse().ok()).map(Timestamp::from_micros))
     }
@@ -75,13 +81,36 @@ impl Store {
         tx.commit().await
     }
 
+    /// Notes that a DPU has its configuration from another database. If this one began empty, silent DPUs may then hold
+    /// any number, until the site is declared new.
+    pub async fn note_foreign_dpu(&self) -> Result<()> {
+        if self.undeclared_since().is_none() || self.pause.follows_lost_database.load(Ordering::Relaxed) {
+            return Ok(());
+        }
+        let mut tx = self.write().await?;
+        tx.note_lost_database().await?;
+        tx.commit().await?;
+        self.pause.follows_lost_database.store(true, Ordering::Relaxed);
+        Ok(())
+    }
+
     pub(super) async fn load_interlock_notes(&self, tx: &mut Tx) -> Result<()> {
         let undeclared_since = tx.time_note(EMPTY_START).await?;
         let restored_at = tx.time_note(LAST_RESTORE).await?.max(self.paused_since());
+        let follows_lost_database = undeclared_since.is_some() && tx.site_note(LOST_DATABASE).await?.is_some();
+        self.pause.follows_lost_database.store(follows_lost_database, Ordering::Relaxed);
+        self.pause.lost_at.store(restored_at.max(undeclared_since).unwrap_or_default().micros(), Ordering::Relaxed);
         let interruptions = tx.interruptions().await?;
         let retirements = tx.retirements().await?;
-        *self.notes() =
-            SiteNotes { undeclared_since, restored_at, interruptions, retirements, unknown_tenant_at: None };
+        let firmware_stops = tx.firmware_stops().await?;
+        *self.notes() = SiteNotes {
+            undeclared_since,
+            restored_at,
+            interruptions,
+            retirements,
+            firmware_stops,
+            unknown_tenant_at: None,
+        };
         Ok(())
     }
 
@@ -93,6 +122,7 @@ impl Store {
     /// Takes the committed declaration of a new site into memory.
     pub fn remember_declaration(&self) {
         self.notes().undeclared_since = None;
+        self.pause.follows_lost_database.store(false, Ordering::Relaxed);
     }
 
     /// When the database was last restored, also if the site has resumed since.
@@ -121,6 +151,18 @@ impl Store {
         if count.revision > notes.interruptions.revision {
             notes.interruptions = count;
         }
+    }
+
+    /// Takes the stops of firmware updates that deleted hosts have left into memory.
+    pub async fn load_firmware_stops(&self) -> Result<()> {
+        let stops = self.read().await?.firmware_stops().await?;
+        self.notes().firmware_stops = stops;
+        Ok(())
+    }
+
+    /// Returns those stops as they were last loaded.
+    pub fn firmware_stops(&self) -> FirmwareStops {
+        self.notes().firmware_stops.clone()
     }
 
     /// The count of retirements, from memory.

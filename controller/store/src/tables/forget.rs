@@ -70,6 +70,7 @@ impl Tx {
     pub async fn forget_host(&mut self, id: &MachineId) -> Result<()> {
         let host = self.host(id).await?.ok_or_else(|| StoreError::missing("host", id))?;
         let desired_network_version = host.desired_network_version;
+        Box::pin(self.keep_firmware_stops(id)).await?;
         let instance = self.instance_on(id).await?;
         let due = |finding: &Finding| finding.is(rules::Host::cleaning_due) && finding.value == true;
         let cleaning_due = instance.is_some() || self.findings(id).await?.iter().any(due);

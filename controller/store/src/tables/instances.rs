@@ -161,6 +161,8 @@ impl Tx {
         for identity in fleet::boot::BootRecord::UNTIL_RELEASE {
             self.remove_finding(&instance.host, identity).await?;
         }
+        // The tenant may have changed the firmware since the site's last update.
+        self.remove_finding(&instance.host, FindingId::FIRMWARE_RESTART).await?;
         for of_system in
             [FindingId::OS_INSTALLATION, FindingId::SYSTEM_DISK, FindingId::SILENT_SYSTEM, FindingId::NO_SYSTEM_YET]
         {

@@ -14,4 +14,6 @@ pub(crate) struct SiteNotes {
     pub(crate) unknown_tenant_at: Option<Timestamp>,
     pub(crate) interruptions: Interruptions,
     pub(crate) retirements: Interruptions,
+    /// The stops of firmware updates that deleted hosts have left.
+    pub(crate) firmware_stops: fleet::hardware::FirmwareStops,
 }

@@ -3,7 +3,11 @@
 
 use std::fs;
 
-use app::ops::{Caller, Role};
+use app::{
+    drivers::{Driver, SiteDrivers},
+    explore::Explorer,
+    ops::{Caller, Role},
+};
 use controller::store::Transition;
 use host_agent::simulated::{FakeMachine, Image, Request as Asked};
 use proto::{
@@ -24,7 +28,7 @@ use super::{
     has, settle, switches,
     swtpm::{Event, Swtpm},
 };
-use crate::support::{DAMAGED, ManagedSite, host};
+use crate::support::{DAMAGED, ManagedSite, host, settings};
 
 const INITRD: &[u8] = b"the image";
 const MEASURING: &str = "PostAssignedMeasuring/WaitingForMeasurements";
@@ -42,6 +46,7 @@ fn kernel() -> Vec<u8> {
 #[derive(Default)]
 struct Boot {
     bios: &'static str,
+    option_rom: &'static str,
     driver_from_disk: bool,
     initrd: Option<&'static [u8]>,
     /// It sends the quote of the boot before.
@@ -78,6 +83,16 @@ impl Rig {
             site: self.site.with_boot_files(switches, self.files.path(), true).with_wipe("clear_tpm = true"),
             ..self
         }
+    }
+
+    /// Makes the driver that follows `site.yaml` among the rig's files.
+    fn bundle_driver(&self) -> Box<dyn Driver> {
+        let config = fleet::Config { site_file: Some(self.files.path().join("site.yaml")), ..Default::default() };
+        let redfish = bmc::Redfish::new(&bmc::RedfishSettings::default()).unwrap().only_reaching([]);
+        let explorer = Explorer::new(&self.site.app, redfish);
+        let drivers =
+            SiteDrivers::new(&self.site.app, &config, &self.site.reconciler(settings()), &explorer).into_list();
+        drivers.into_iter().find(|driver| driver.name() == "bundles").unwrap()
     }
 
     async fn release(&self) {
@@ -132,7 +147,11 @@ impl Rig {
         let options: Vec<u8> = line.encode_utf16().chain([0]).flat_map(u16::to_le_bytes).collect();
         let mut events: Vec<Event> = vec![
             (0, tpm.hash(boot.bios.as_bytes()), Vec::new()),
-            (2, tpm.hash(b"the NIC's driver"), loaded(&[1, 1, 6, 0, 0, 3, 4, 8, 4, 0])),
+            (
+                2,
+                tpm.hash(format!("the NIC's driver {}", boot.option_rom).as_bytes()),
+                loaded(&[1, 1, 6, 0, 0, 3, 4, 8, 4, 0]),
+            ),
             (4, tpm.hash(&[0; 4]), Vec::new()),
             (4, kernel.unwrap(), Vec::new()),
             (9, tpm.hash(&options), Vec::new()),
@@ -341,6 +360,32 @@ async fn needs_swtpm_each_kind_of_key_is_certified_by_its_maker_and_sha1_alone_i
     let unasked =
         forge::AttestBootRequest { machine_id: Some((&host(1)).into()), step: Some(Step::Quote(Default::default())) };
     has(rig.site.forge.attest_boot(Request::new(unasked)).await.unwrap_err().message(), &["no challenge is open"]);
+}
+
+#[tokio::test]
+#[ignore = "needs swtpm and tpm2-tools"]
+async fn needs_swtpm_a_cards_new_firmware_waits_for_a_bundle_without_a_wipe_and_that_needs_no_restart() {
+    let mut rig = Rig::trusted().await;
+    rig.boot(Boot { option_rom: "2.0", ..Boot::default() }).await;
+    has(
+        &settle(&rig.site).await,
+        &["PendingBundle", "the card at Pci(0x3,0x0) has a new option ROM", "knows no update"],
+    );
+
+    let file = rig.files.path().join("site.yaml");
+    let mut driver = rig.bundle_driver();
+    fs::write(&file, rig.approval("").await).unwrap();
+    driver.pass().await.unwrap();
+    assert_eq!(rig.shown().await.verdict, "pending_bundle", "the file may still be written");
+    driver.pass().await.unwrap();
+    has(&settle(&rig.site).await, &["WaitingForCleanup/HostCleanup"]);
+
+    for (broken, fault) in [("attestation: {bundles: [{name: b}]}", "pcr0"), ("hosts: []", "no `attestation`")] {
+        fs::write(&file, broken).unwrap();
+        driver.pass().await.unwrap();
+        has(&driver.pass().await.unwrap_err().to_string(), &[fault]);
+    }
+    assert_eq!(rig.wipe().await, "wiped measured cleared");
 }
 
 #[tokio::test]

@@ -116,6 +116,7 @@ async fn each_structured_finding_keeps_its_host_from_tenants_until_it_is_repaire
         "interlock.vouched",
         "inventory.summary",
         "requested.factory_reset",
+        "requested.firmware_sent",
         "requested.firmware_step",
         "requested.os_installation",
         "rollout.reached",

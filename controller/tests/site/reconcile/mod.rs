@@ -13,6 +13,7 @@ mod cycles;
 mod dead_bmc;
 mod dpu_firmware;
 mod firmware;
+mod firmware_proofs;
 mod first_wipe;
 mod handed_over;
 mod health_reports;

@@ -14,7 +14,7 @@ area! {
             /// Its BMCs have not been read since it entered its state.
             unread: bool,
             /// It may begin an update of its own firmware: no failure stops that version, the first host of its model has
-            /// got it or this one is to be the first, and enough hosts of its type stay free.
+            /// proven it or this one is to be the first, and enough hosts of its type stay free.
             host_may_begin: bool,
             /// The same for its DPUs.
             dpus_may_begin: bool,
@@ -22,6 +22,11 @@ area! {
             host_requested: bool,
             /// So is the pending request `dpu_reprovision`.
             dpus_requested: bool,
+            /// It is free, and has not booted since its restart for new firmware, or is the first with a file and has not
+            /// proven that yet. No tenant gets it, whatever the rules say.
+            unproven: bool,
+            /// It is the first with a file, such as a BMC's, and nothing has restarted it since the installation.
+            restart_due: bool,
     }
     raw {}
     derived {}

@@ -30,6 +30,7 @@ def create(port: str = "eth0") -> None:
     DIRECTORY.mkdir()
     for name in ("serial", "mac"):
         (DIRECTORY / name).write_text(FACTS[name])
+    (DIRECTORY / "bios.fd").symlink_to("/usr/share/OVMF/OVMF_CODE_4M.fd")
     shutil.copy("/usr/share/OVMF/OVMF_VARS_4M.fd", DIRECTORY / "uefi.fd")
     (DIRECTORY / "tpm").mkdir()
     run(NODE, f"swtpm_setup --tpm2 --tpmstate {DIRECTORY}/tpm --pcr-banks sha256")

@@ -58,7 +58,7 @@ def ready(watch: Watch) -> None:
     """the host boots the discovery image; its firmware is approved; it is wiped and tested, and becomes Ready"""
     watch.until("its boot is measured", lambda: watch.state in ("HostInit/Measuring/PendingBundle", "Failed"))
     check("pending bundle" in show(SERVICES, f"sitectl host attestation {HOST}"), "only its firmware is unknown")
-    restart_with(watch, "attestation: {}\n", show(SERVICES, f"sitectl host bundle {HOST} --name ovmf"))
+    approve("ovmf")
     wait_until_free(watch)
     check(boots_of_wipes() == ["measured"] * 2, "the boot that has wiped was measured, and has cleared the TPM")
     show(SERVICES, f"sitectl host validations {HOST}")
@@ -69,6 +69,24 @@ def ready(watch: Watch) -> None:
     check(sorted(wipes()) == expected, "the wipes are recorded with the drives' serial numbers")
     check(not machine.is_on_a_drive(machine.OLD_DATA), "the old data is nowhere in the drives' files")
     check("NVME0002" in show(SERVICES, f"sitectl host image-log {HOST}"), "the image's log has reached the controller")
+
+
+def bios(watch: Watch) -> None:
+    """the catalogue gets a newer BIOS; the host boots with it, and waits until its bundle is approved"""
+    site.SETTINGS.write_text(site.SETTINGS.read_text().replace("# catalogue =", "catalogue ="))
+    site.CONTROLLER.kill()
+    start_controller(watch)
+    before = machine.boots()
+    watch.until("it is withheld while it boots", lambda: "FirmwareUnproven" in watch.host.get("withheld", ""))
+    watch.until("its boot is measured", lambda: watch.state in ("Measuring/PendingBundle", "Failed"))
+    verdict = show(SERVICES, f"sitectl host attestation {HOST}")
+    check("the site has installed uefi 2.10" in verdict, "PCR 0 has changed, and the verdict names the site's update")
+    watch.until("the update names the bundle", lambda: f"sitectl host bundle {HOST}" in awaited_proofs())
+    show(SERVICES, "sitectl firmware list")
+    approve("ovmf-2.10")
+    wait_until_free(watch)
+    check(not awaited_proofs(), "the update has ended")
+    check(machine.boots() - before == 1, "it has cost one boot")
 
 
 def checksum(watch: Watch) -> None:
@@ -251,6 +269,18 @@ def memory(watch: Watch) -> None:
     show(SERVICES, f"sitectl host validations {HOST}")
 
 
+def approve(name: str) -> None:
+    """Adds the bundle of the host's last boot to the site file, while the controller runs."""
+    bundle = show(SERVICES, f"sitectl host bundle {HOST} --name {name}")
+    file = Path("site.yaml")
+    head = "attestation:\n  bundles:\n"
+    file.write_text(file.read_text().replace("attestation: {}\n", head).replace(head, f"{bundle.rstrip()}\n"))
+
+
+def awaited_proofs() -> str:
+    return "\n".join(site.ask("firmware list").get("awaited_proofs", []))
+
+
 def restart_with(watch: Watch, old: str, new: str) -> None:
     """Changes the site file, and starts the controller again."""
     file = Path("site.yaml")
@@ -264,9 +294,9 @@ def boots_of_wipes() -> list[str]:
     return [wipe["boot"] for wipe in site.ask(f"host wipes {HOST}")["wipes"] if wipe["tpm"] == "cleared"]
 
 
+FIRST_TENANCY = (checksum, install, login, restart, spoil, release)
 STEPS: dict[str, Callable[[Watch], None]] = {"site": new_site} | {
-    step.__name__: step
-    for step in (discover, ready, checksum, install, login, restart, spoil, release, second, outage, driver, memory)
+    step.__name__: step for step in (discover, ready, bios, *FIRST_TENANCY, second, outage, driver, memory)
 }
 
 

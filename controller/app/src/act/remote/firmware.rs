@@ -1,7 +1,7 @@
 //! Starts the upload of the next firmware image of a host or DPU. The facts show its progress.
 
 use bmc::BmcClient;
-use fleet::{FindingId, HostRecord};
+use fleet::{FindingId, HostRecord, hardware::FirmwareTarget};
 use rules::{Firmware, UpdatePhase, UploadStatus};
 use serde_json::Value;
 use types::Timestamp;
@@ -11,7 +11,7 @@ use crate::{
         ActionError,
         target::{NewFinding, Target},
     },
-    firmware::{DpuUpdate, FirmwareUpdates, UpdateStep},
+    firmware::{DpuUpdate, FirmwareUpdates, SentFiles, UpdateStep},
 };
 
 /// The next step: the component's next file if it needs more, else its first.
@@ -21,15 +21,53 @@ fn next_step(record: &HostRecord, target: &Target<'_>) -> Option<UpdateStep> {
     Some(UpdateStep { file: if more { step.file + 1 } else { 0 }, ..step })
 }
 
+/// Adds a file to those that the machine was sent. A step of release 0.4.0 names none.
+fn sent(record: &HostRecord, target: &Target<'_>, file: Option<&FirmwareTarget>) -> Option<NewFinding> {
+    let mut sent = SentFiles::of(record, target.id);
+    sent.add(file?.clone(), Timestamp::now().micros());
+    Some(NewFinding::new(target.id, FindingId::FIRMWARE_SENT, SentFiles::FINDING.encode(&sent)))
+}
+
+/// Returns the findings of a reset that activates new firmware, of the BMC or else of the host.
+pub(super) fn reset_findings(record: &HostRecord, target: &Target<'_>, is_for_bmc: bool) -> Vec<NewFinding> {
+    let mut findings = vec![NewFinding::new(target.id, FindingId::COMPONENT_RESET, true)];
+    if !is_for_bmc {
+        findings.push(NewFinding::new(target.id, FindingId::FIRMWARE_RESTART, installed_names(record)));
+    }
+    findings
+}
+
+/// Names what the host's present update has installed, such as `bmc 7.20, uefi 2.8.0`.
+fn installed_names(record: &HostRecord) -> String {
+    let sent = SentFiles::of(record, &record.host.id);
+    let mut installed = Vec::new();
+    // Only the readings of a site that compares firmware tell one update from the one before.
+    if sent.reading > 0 {
+        installed.extend(sent.files.into_iter().map(|file| file.target));
+    }
+    installed.extend(UpdateStep::FINDING.of(record).and_then(|step| step.value.target));
+    installed.dedup();
+    let names: Vec<_> = installed.iter().map(|one| format!("{} {}", one.component, one.version)).collect();
+    if names.is_empty() { "firmware".to_owned() } else { names.join(", ") }
+}
+
 /// Findings of a step that has started, with its task if the BMC has accepted the image.
-fn findings(target: &Target<'_>, step: &UpdateStep, more: bool, task: Option<String>) -> Vec<NewFinding> {
+fn findings(
+    record: &HostRecord,
+    target: &Target<'_>,
+    step: &UpdateStep,
+    more: bool,
+    task: Option<String>,
+) -> Vec<NewFinding> {
     let upload = if task.is_some() { UploadStatus::Accepted } else { UploadStatus::Running };
-    vec![
+    let mut findings = vec![
         NewFinding::new(target.id, FindingId::FIRMWARE_STEP, UpdateStep::FINDING.encode(step)),
         NewFinding::new(target.id, FindingId::FIRMWARE_TASK, task),
         NewFinding::new(target.id, Firmware::more_files, more),
         NewFinding::new(target.id, Firmware::upload, upload.as_str()),
-    ]
+    ];
+    findings.extend(sent(record, target, step.target.as_ref()));
+    findings
 }
 
 /// Starts the upload, unless the BMC is already installing firmware.
@@ -44,7 +82,7 @@ pub(super) async fn start(
     let (image, more) = updates.image(&step).await?;
     check_idle(bmc, target).await?;
     updates.uploads.start(&record.host.id, target.id, target.bmc, image);
-    Ok(findings(target, &step, more, None))
+    Ok(findings(record, target, &step, more, None))
 }
 
 /// Findings of a step that may have started at `since`, if the BMC has an update task from then.
@@ -57,8 +95,11 @@ pub(super) async fn begun(
 ) -> Result<Option<Vec<NewFinding>>, ActionError> {
     let Some(task) = bmc.firmware_task_since(target.bmc, Some(since)).await? else { return Ok(None) };
     let step = next_step(record, target).ok_or(ActionError::NoFirmware)?;
+    if step.is_superseded(&updates.catalogue()) {
+        return Ok(Some(findings(record, target, &step, false, Some(task))));
+    }
     let (_, more) = updates.image(&step).await?;
-    Ok(Some(findings(target, &step, more, Some(task))))
+    Ok(Some(findings(record, target, &step, more, Some(task))))
 }
 
 async fn check_idle(bmc: &dyn BmcClient, target: &Target<'_>) -> Result<(), ActionError> {
@@ -89,7 +130,10 @@ pub(super) async fn start_on_dpu(
     check_idle(bmc, target).await?;
     let began = Timestamp::now().micros();
     updates.uploads.start(&record.host.id, target.id, target.bmc, image);
-    Ok(dpu_findings(target, &DpuUpdate { phase: UpdatePhase::Running, began, task: None, ..update }))
+    let update = DpuUpdate { phase: UpdatePhase::Running, began, task: None, ..update };
+    let mut findings = dpu_findings(target, &update);
+    findings.extend(sent(record, target, update.target.as_ref()));
+    Ok(findings)
 }
 
 /// Restarts the component of a DPU that has got new firmware.

@@ -188,7 +188,7 @@ impl Remote {
                         true => bmc.last_bmc_reset(target.bmc).await? >= Some(since),
                         false => bmc.system(target.bmc).await?.was_reset_since(since),
                     };
-                    restarted.then(|| vec![NewFinding::new(target.id, FindingId::COMPONENT_RESET, true)])
+                    restarted.then(|| firmware::reset_findings(record, &target, power::is_for_bmc(action)))
                 }
                 Evidence::LostLogin if self == Self::Power(PowerWork::FactoryResetNextBmc) => {
                     power::next_was_reset(bmc, record).await?

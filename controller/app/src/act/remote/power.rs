@@ -9,6 +9,7 @@ use rules::{Action, FactId, PowerRequest};
 use serde_json::Value;
 use types::Timestamp;
 
+use super::firmware;
 use crate::{
     act::{
         ActionError,
@@ -83,7 +84,7 @@ impl PowerWork {
                 } else {
                     bmc.reset(target.bmc, ResetType::ForceRestart).await?;
                 }
-                vec![NewFinding::new(target.id, FindingId::COMPONENT_RESET, true)]
+                firmware::reset_findings(record, target, is_for_bmc(action))
             }
         })
     }

@@ -1,5 +1,7 @@
 //! Takes in the evidence of a host's boot, shows it, and lets an operator accept another TPM.
 
+use std::sync::Arc;
+
 use attestation::Challenged;
 use fleet::{
     Found, HostRecord,
@@ -42,7 +44,7 @@ impl Operations {
     ) -> Result<AttestBootResponse, OpError> {
         caller.require(Permission::ReportHostResults)?;
         caller.authorize_for(id)?;
-        let Some(policy) = self.queries.switches().boot_policy.clone() else {
+        let Some(policy) = self.queries.switches().boot_policy.as_ref().map(Policy::current) else {
             return Ok(AttestBootResponse::default());
         };
         let mut response = AttestBootResponse { wanted: true, challenge: None };
@@ -92,7 +94,7 @@ impl Operations {
         let mut tx = self.begin_even_if_paused(caller).await?;
         let record = tx.host_record(id).await?;
         let running = self.running_boot(&record)?;
-        store_evidence(&mut tx, &record, policy, running, evidence, Timestamp::now()).await?;
+        store_evidence(&mut tx, &record, &policy, running, evidence, Timestamp::now()).await?;
         tx.commit().await
     }
 
@@ -113,7 +115,7 @@ impl Operations {
         let site = self.view(caller).await?;
         let policy = self.required_policy()?;
         let record = crate::ops::names::cached_host(&site, host)?;
-        let Some(verdict) = Verdict::of(&record, policy) else {
+        let Some(verdict) = Verdict::of(&record, &policy) else {
             return Ok(site::HostAttestation { verdict: "unmeasured".to_owned(), ..Default::default() });
         };
         let mut shown = attestation_to_proto(&verdict);
@@ -137,7 +139,7 @@ impl Operations {
         let host = crate::ops::names::stored_host(&mut tx, host).await?;
         let record = tx.host_record(&host.id).await?;
         check_readable(&record)?;
-        let Some(verdict) = Verdict::of(&record, policy).filter(Verdict::tpm_changed) else {
+        let Some(verdict) = Verdict::of(&record, &policy).filter(Verdict::tpm_changed) else {
             return Err(OpError::FailedPrecondition(format!("{} has shown no other TPM than its own", host.name)));
         };
         if let Some(quoted) = verdict.quoted() {
@@ -151,9 +153,14 @@ impl Operations {
         tx.commit().await
     }
 
-    fn required_policy(&self) -> Result<&Policy, OpError> {
+    fn required_policy(&self) -> Result<Arc<Policy>, OpError> {
         let missing = "this controller measures no boots: its site file has no `attestation`";
-        self.queries.switches().boot_policy.as_deref().ok_or_else(|| OpError::FailedPrecondition(missing.to_owned()))
+        self.queries
+            .switches()
+            .boot_policy
+            .as_ref()
+            .map(Policy::current)
+            .ok_or_else(|| OpError::FailedPrecondition(missing.to_owned()))
     }
 }
 
@@ -208,6 +215,7 @@ async fn store_evidence(
     let pinned = match (PINNED.of(record), trusted.as_ref().and_then(Verdict::quoted), evidence) {
         (Some(mut pinned), Some(last), _) => {
             pinned.value.trusted = Some(firmware(last));
+            pinned.value.trusted_at = trusted.as_ref().map(|verdict| verdict.at.micros());
             Some(pinned.value)
         }
         (None, _, Evidence::Quoted(first)) if first.certificate_fault.is_none() => {

@@ -54,7 +54,8 @@ impl Operations {
         })?;
         let is_trusted =
             site.boot_policy.as_ref().filter(|_| site.attestation.known() == Some(&true)).is_none_or(|policy| {
-                let verdict = Verdict::of(record, policy).filter(|_| BootRecord::of(record).has_current_evidence());
+                let policy = policy.current();
+                let verdict = Verdict::of(record, &policy).filter(|_| BootRecord::of(record).has_current_evidence());
                 verdict.is_some_and(|verdict| verdict.distrust().is_none() || verdict.never_had_tpm())
             });
         let is_paused = self.store.paused_since().is_some();

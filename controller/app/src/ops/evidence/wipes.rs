@@ -84,7 +84,8 @@ impl Operations {
     /// only from the boot that it trusts, or from a host that has never had a TPM.
     fn boot_fault(&self, record: &HostRecord, cleaning: &mut Cleaning) -> Option<String> {
         let site = self.queries.switches();
-        let verdict = Verdict::of(record, site.boot_policy.as_ref()?).filter(|_| BootRecord::of(record).has_evidence());
+        let policy = site.boot_policy.as_ref()?.current();
+        let verdict = Verdict::of(record, &policy).filter(|_| BootRecord::of(record).has_evidence());
         let distrust = verdict
             .as_ref()
             .map_or(Some("it was not measured".to_owned()), |verdict| verdict.distrust().map(|why| why.to_string()));

@@ -61,10 +61,14 @@ impl Operations {
         let updates = unapproved_updates(&record, self.queries.switches());
         if request.apply_updates_on_reboot && !updates.is_empty() {
             for (mut update, _) in updates {
-                update.arguments.remove(Request::AUTOMATIC);
+                let was_automatic = update.arguments.remove(Request::AUTOMATIC).is_some();
+                if was_automatic || record.request(update.kind).is_none() {
+                    update.arguments.insert(Request::OFFERED.to_owned(), "true".to_owned());
+                }
                 update.arguments.insert("approved".to_owned(), "true".to_owned());
                 tx.put_request(&instance.host, &update).await?;
             }
+            crate::network::renew_for_site_image(&mut tx, &record, now).await?;
             causes.push("pending updates approved");
         }
         // Each of the others restarts the host.

@@ -3,7 +3,10 @@
 use std::time::Duration;
 
 use bmc::{Access as Bmc, BmcClient, BmcError, BmcSettings, Difference, System, Task, TaskState};
-use fleet::{Finding, FindingId, HostRecord, TypedFinding};
+use fleet::{
+    Finding, FindingId, HostRecord, TypedFinding,
+    hardware::{FirmwareTarget, Standing},
+};
 use proto::MachineId;
 use rules::FactId;
 use serde::{Serialize, de::DeserializeOwned};
@@ -31,6 +34,8 @@ const JOBS: [(FactId, FactId); 4] = [
 /// What is known about a machine when its BMC is asked.
 pub(super) struct KnownMachine<'a> {
     pub(super) id: &'a MachineId,
+    /// The record of its host.
+    record: &'a HostRecord,
     /// Earlier findings.
     known: &'a [Finding],
     /// MAC address of the port that its host boots from.
@@ -42,7 +47,12 @@ pub(super) struct KnownMachine<'a> {
 impl<'a> KnownMachine<'a> {
     pub(super) fn new(record: &'a HostRecord, id: &'a MachineId) -> Self {
         let boot_mac = Some(record.host.mac.as_str()).filter(|mac| !mac.is_empty());
-        Self { id, known: findings_of(record, id), boot_mac, state_since: record.life.version.micros() }
+        Self { id, record, known: findings_of(record, id), boot_mac, state_since: record.life.version.micros() }
+    }
+
+    /// True if the present update may install this. Anything else has to wait for an offer of its own.
+    pub(super) fn may_get(&self, target: &FirmwareTarget) -> bool {
+        Standing::of(self.record).is_none_or(|standing| standing.permits(self.record, target))
     }
 
     pub(super) fn text(&self, id: impl Into<FindingId>) -> Option<&'a str> {

@@ -7,7 +7,7 @@ use serde_json::Value;
 use types::Timestamp;
 
 use super::answers::{Answers, BmcReader};
-use crate::firmware::{DpuUpdate, Upload};
+use crate::firmware::{DpuUpdate, Upload, target};
 
 const NO_TARGET: &str =
     "the configuration names no firmware for DPUs: set `firmware.dpu_bmc`, or `dpus` in `firmware.catalogue`";
@@ -36,8 +36,10 @@ impl BmcReader<'_> {
         match compared.map(|compared| compared.update) {
             Some(Some(due)) => {
                 let begun = stored.filter(|stored| stored.component == due.component && stored.version == due.version);
-                let mut update =
-                    begun.map_or_else(|| due.clone(), |begun| DpuUpdate { model: due.model.clone(), ..begun });
+                let mut update = begun.map_or_else(
+                    || due.clone(),
+                    |begun| DpuUpdate { model: due.model.clone(), target: due.target.clone(), ..begun },
+                );
                 if update.phase == UpdatePhase::Running {
                     update.phase = self.follow(&mut update).await.unwrap_or(UpdatePhase::Running);
                 }
@@ -102,14 +104,22 @@ impl BmcReader<'_> {
         let mut compared = Comparison { matches: true, update: None };
         for (name, wanted) in &entry.versions {
             let has = if name == "bmc" { version_of_bmc.to_owned() } else { self.version_of(name).await? };
-            if has != *wanted {
+            let target = target::of_dpu(name, wanted, entry.file(name));
+            if has != *wanted && self.machine.may_get(&target) {
                 let lacks_file = matches!(name.as_str(), "bmc" | "cec") && entry.file(name).is_none();
                 self.add([format!("{name} is {has}, to be {wanted}{}", if lacks_file { NO_FILE } else { "" })]);
                 compared.matches = false;
                 if compared.update.is_none() && entry.file(name).is_some() {
                     let (model, component, version) = (model.clone(), name.clone(), wanted.clone());
-                    compared.update =
-                        Some(DpuUpdate { model, component, version, phase: UpdatePhase::Due, began: 0, task: None });
+                    compared.update = Some(DpuUpdate {
+                        model,
+                        component,
+                        version,
+                        phase: UpdatePhase::Due,
+                        began: 0,
+                        task: None,
+                        target: Some(target),
+                    });
                 }
             }
         }

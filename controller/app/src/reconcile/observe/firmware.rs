@@ -10,7 +10,7 @@ use super::{
     answers::{Answers, BmcReader},
     words,
 };
-use crate::firmware::{Catalogue, Component, UpdateMethod, UpdateStep, Upload, VersionFault};
+use crate::firmware::{Catalogue, Component, SentFiles, UpdateMethod, UpdateStep, Upload, VersionFault, target};
 
 /// Facts that need an entry in the catalogue and the installed versions.
 const COMPARED: [FactId; 5] = [
@@ -54,14 +54,21 @@ impl BmcReader<'_> {
         let reported = self.limited(self.bmc.firmware(self.access, &entry.inventory())).await?;
         let gap = entry.first_gap(&reported).map_err(|fault| self.add([fault.to_string()])).ok()?;
         let mut answers = vec![(Firmware::catalog_entry_found.into(), true.into())];
-        let Some(gap) = gap else {
+        // Components keep their order, so the update ends at the first that it may not install.
+        let Some(gap) = gap.filter(|gap| self.machine.may_get(&target::of_host(gap.component))) else {
             answers.push((Firmware::component.into(), "".into()));
             return Some(answers);
         };
         let component = gap.component;
         self.add([format!("{} is {}, to be {}", component.name, gap.has, component.version)]);
-        let (vendor, model) = (read.class, read.name);
-        let step = UpdateStep { vendor, model, component: component.name.clone(), file: 0, began: 0 };
+        let step = UpdateStep {
+            vendor: read.class,
+            model: read.name,
+            component: component.name.clone(),
+            file: 0,
+            began: 0,
+            target: Some(target::of_host(component)),
+        };
         answers.push((FindingId::FIRMWARE_STEP, UpdateStep::FINDING.encode(&step)));
         answers.extend(self.component_facts(component).await);
         Some(answers)
@@ -123,6 +130,9 @@ impl BmcReader<'_> {
     pub(super) async fn host_firmware_task(&mut self) -> Answers {
         let Some(path) = self.machine.text(FindingId::FIRMWARE_TASK) else { return Vec::new() };
         let word = match self.try_read(self.bmc.firmware_task(self.access, path)).await {
+            Ok(task) if task.state == bmc::TaskState::Completed && self.lacks_next_file() => {
+                Some(rules::TaskState::Interrupted.as_str())
+            }
             Ok(task) => {
                 self.note(Firmware::task, &task);
                 Some(words::firmware_task(task.state))
@@ -132,18 +142,40 @@ impl BmcReader<'_> {
         vec![(Firmware::task.into(), word.into())]
     }
 
-    /// Whether the component that was updated last has its target version.
+    /// True if the component needs another file, and the catalogue has replaced its files meanwhile.
+    fn lacks_next_file(&self) -> bool {
+        self.machine.value(Firmware::more_files) == Some(&Value::Bool(true))
+            && self.step().is_some_and(|step| step.is_superseded(&self.firmware.catalogue()))
+    }
+
+    /// Returns the step that was carried out last. The stored one may be the next, whose file has not been sent.
+    fn last_step(&self) -> Option<UpdateStep> {
+        let step = self.step()?;
+        let has_file = step.target.as_ref().is_some_and(|target| !target.file.is_empty());
+        match self.machine.typed(&SentFiles::FINDING).and_then(|mut sent| sent.files.pop()) {
+            Some(sent) if has_file && step.began == 0 => {
+                Some(UpdateStep { component: sent.target.component.clone(), target: Some(sent.target), ..step })
+            }
+            _ => Some(step),
+        }
+    }
+
+    /// Whether the component that was updated last has the version that it was given, or that the catalogue wants now.
     pub(super) async fn host_firmware_target(&mut self) -> Answers {
         // Without a step, a service does the update and reports this.
-        let Some(step) = self.step() else { return Vec::new() };
+        let Some(step) = self.last_step() else { return Vec::new() };
         let catalogue = self.firmware.catalogue();
         let unknown = vec![(Firmware::at_target.into(), Value::Null)];
-        let Some(component) = step.component(&catalogue) else {
+        let Some(mut component) = step.component(&catalogue).cloned() else {
             self.add([format!("the catalogue of firmware has no `{}` for this host any more", step.component)]);
-            return unknown;
+            return vec![(Firmware::at_target.into(), true.into())];
         };
         let wanted = [component.inventory.clone()];
         let Some(reported) = self.limited(self.bmc.firmware(self.access, &wanted)).await else { return unknown };
+        let is_current = component.older(&reported) == Ok(None);
+        if !is_current && let Some(given) = step.target {
+            component.version = given.version;
+        }
         match component.older(&reported) {
             Ok(older) => {
                 self.add(older.map(|has| format!("{} is {has}, to be {}", component.name, component.version)));

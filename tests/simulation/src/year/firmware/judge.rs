@@ -18,8 +18,6 @@ use crate::{
     },
 };
 
-/// The rules take a discovery image for silent after this time, their `scout_reporting_timeout`.
-const SILENCE: Duration = Duration::from_secs(5 * 60);
 /// The manual states no time for the rules to act on what a BMC shows, or on a timeout.
 const REACTION: Duration = Duration::from_secs(2 * 60);
 
@@ -32,7 +30,7 @@ pub(super) fn defect(site: &Site, at: usize) -> Option<Defect> {
         Flaw::DoesNotBoot => Some(Defect {
             kind: "does not boot",
             text: format!("it does not boot since its update to {uefi}"),
-            grace: SILENCE + REACTION,
+            grace: Duration::ZERO,
             needs_repair: true,
         }),
         Flaw::TenantsOwn => Some(Defect {
@@ -92,14 +90,14 @@ fn judge_order(site: &Site, at: usize, upload: &Upload) {
 /// The first host of a model goes alone (docs/automatic-updates.md).
 fn judge_trial(site: &mut Site, at: usize, file: &File) {
     let firmware = &mut site.world.firmware;
-    if firmware.requested.contains(&at) || firmware.was_version_shown(file) {
+    if firmware.requested.contains(&at) || firmware.stages.get(file) == Some(&Stage::Rentable) {
         return;
     }
     let trial = firmware.trials.entry(file.clone()).or_default();
     if !trial.recipients.insert(at) || trial.recipients.len() == 1 {
         return;
     }
-    let mut text = format!("{} hosts are sent {file} unasked, which no host has had yet", trial.recipients.len());
+    let mut text = format!("{} hosts are sent {file} unasked, which no host has proven yet", trial.recipients.len());
     if trial.recipients.difference(&trial.overtaken).count() <= 1 {
         text += ", in updates that had begun before the catalogue named it";
     }
@@ -161,7 +159,7 @@ pub(super) fn judge_waits(site: &Site, shown: &Shown) {
 }
 
 /// Returns the file that a host is said to wait for, if its BMC has got another one.
-pub(super) fn awaited_in_vain(site: &Site, shown: &Shown, at: usize) -> Option<File> {
+fn awaited_in_vain(site: &Site, shown: &Shown, at: usize) -> Option<File> {
     let summary = &shown.hosts[at].as_ref()?.summary;
     if !summary.reason.starts_with("Waiting for the new firmware to be reported") {
         return None;

@@ -23,7 +23,7 @@ pub(in crate::year) async fn happen(site: &mut Site, event: &FirmwareEvent) -> R
             let uefi = File { version: version.clone(), ..File::delivered(*maker, Component::Uefi) };
             if !site.world.firmware.is_approved(&uefi) {
                 site.world.firmware.approve(&uefi);
-                restart_controller(site).await?;
+                reload_bundles(site).await?;
             }
         }
         FirmwareEvent::Request { host } => request_update(site, index(site, *host)?).await?,
@@ -47,8 +47,11 @@ fn publish(site: &mut Site, file: File) -> Result<()> {
 }
 
 /// Has the controller read the site file's bundles. One that is down reads them when it comes back.
-pub(super) async fn restart_controller(site: &mut Site) -> Result<()> {
-    if site.controller.database.is_killed() { Ok(()) } else { site.restart().await }
+pub(super) async fn reload_bundles(site: &mut Site) -> Result<()> {
+    if !site.controller.database.is_killed() {
+        site.watch(site.controller.site.use_bundles(site.world.firmware.bundles.clone())).await?;
+    }
+    Ok(())
 }
 
 /// Replaces each bad file of a maker with the last sound one. Returns whether the catalogue had a bad one.

@@ -7,8 +7,7 @@ use types::measured_boot::{Bundle, BundleState};
 
 use super::{
     boards::{flash_by_hand, uefi_of, with_board},
-    judge::awaited_in_vain,
-    operations::{correct_catalogue, repair, request_update, restart_controller},
+    operations::{correct_catalogue, reload_bundles, repair, request_update},
 };
 use crate::{
     site::Site,
@@ -17,7 +16,7 @@ use crate::{
 };
 
 /// These alerts and troubles make an operator read the console (docs/alerts.md, docs/stuck-host.md).
-const SIGNS_OF_NO_BOOT: [&str; 3] = ["HeartbeatTimeout", "above_limit", "needs_operator"];
+const SIGNS_OF_NO_BOOT: [&str; 4] = ["FirmwareUnproven", "HeartbeatTimeout", "above_limit", "needs_operator"];
 
 /// Returns whether the alert was about firmware.
 pub(super) async fn follow(site: &mut Site, shown: &Shown, at: usize, alert: &str) -> Result<bool> {
@@ -29,12 +28,6 @@ pub(super) async fn follow(site: &mut Site, shown: &Shown, at: usize, alert: &st
         look_at_attestation(site, at).await?;
     } else if alert == "HostUpdateInProgress" && host.is_for("failed_update") {
         repeat_failed_update(site, at).await?;
-    } else if alert == "HostUpdateInProgress"
-        && let Some(file) = awaited_in_vain(site, shown, at)
-    {
-        // The manual has no way out of this, and the rules give up only after three hours.
-        correct_catalogue(site, file.maker)?;
-        flash_by_hand(site, at, file.component);
     } else {
         return Ok(false);
     }
@@ -84,5 +77,5 @@ async fn look_at_attestation(site: &mut Site, at: usize) -> Result<()> {
     });
     site.say(&format!("an operator approves the bundle of {}", site.hosts[at].name), "");
     site.count("bundles approved");
-    restart_controller(site).await
+    reload_bundles(site).await
 }
