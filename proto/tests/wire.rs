@@ -9,7 +9,7 @@ const TABLE: &str = include_str!("wire.tsv");
 /// Packages that others speak, too. `site` is this product's own.
 const DEPLOYED: [&str; 4] = ["forge", "common", "health", "machine_discovery"];
 /// What this product adds to them, in the table's notation.
-const ADDED: [&str; 26] = [
+const ADDED: [&str; 27] = [
     "field forge.ManagedHostNetworkStatusRequest 10000 page_size uint32 implicit",
     "field forge.ManagedHostNetworkStatusRequest 10001 page_token string implicit",
     "field forge.ManagedHostNetworkStatusResponse 10000 next_page_token string implicit",
@@ -17,6 +17,7 @@ const ADDED: [&str; 26] = [
     "field forge.DpuNetworkStatus 10001 software forge.RunningSoftware optional",
     "field forge.ManagedHostNetworkConfigResponse 20001 software forge.DpuSoftware optional",
     "field forge.ManagedHostNetworkConfigResponse 20002 safeguards forge.DpuSafeguards optional",
+    "field forge.ManagedHostNetworkConfigResponse 20003 servers forge.SiteServers optional",
     "field forge.FlatInterfaceConfig 10001 boot_service_url string implicit",
     "field forge.FlatInterfaceConfig 10002 own_source_only bool implicit",
     "field forge.MachineDiscoveryInfo 10000 machine_id common.MachineId message",
@@ -44,6 +45,19 @@ const NEWER: [&str; 4] = [
     "field forge.ManagedHostNetworkConfigResponse 23 vpc_peer_vnis_authoritative bool implicit",
     "field forge.ManagedHostNetworkConfigResponse 24 site_fabric_null_routes common.StringList optional",
     "field forge.ManagedHostNetworkConfigResponse 25 dhcpv6_server_preference uint32 optional",
+];
+/// What this product adds for a controller whose database has lost data.
+const HOLDINGS: &[&str] = &[
+    "field forge.DpuNetworkStatus 10010 holdings forge.DpuHoldings optional",
+    "message forge.DpuHoldings",
+    "field forge.DpuHoldings 1 addresses string repeated",
+    "field forge.DpuHoldings 2 asn uint32 implicit",
+    "field forge.DpuHoldings 3 tenant string implicit",
+    "field forge.DpuHoldings 4 vnis uint32 repeated",
+    "field forge.DpuHoldings 5 prefixes string repeated",
+    "field forge.DpuHoldings 6 peer_vnis uint32 repeated",
+    "field forge.DpuHoldings 7 peer_prefixes string repeated",
+    "field forge.DpuHoldings 8 unchanged_since string implicit",
 ];
 /// What this product adds to make DPUs poll at once.
 const NOTIFICATIONS: &[&str] = &[
@@ -142,6 +156,14 @@ const ROLLOUTS: &[&str] = &[
     "field forge.RunningSoftware 4 takes_templates bool implicit",
     "field forge.RunningSoftware 5 is_installed bool implicit",
     "field forge.RunningSoftware 6 agent_error string implicit",
+    "field forge.RunningSoftware 7 takes_nameservers bool implicit",
+    "field forge.RunningSoftware 8 takes_ntp_servers bool implicit",
+    "field forge.RunningSoftware 9 takes_controllers bool implicit",
+    "field forge.RunningSoftware 10 controller_error string implicit",
+    "message forge.SiteServers",
+    "field forge.SiteServers 1 nameservers string repeated",
+    "field forge.SiteServers 2 ntp_servers string repeated",
+    "field forge.SiteServers 3 controllers string repeated",
 ];
 /// A deployed call that the table lacks. Names and numbers are known; the types are inferred.
 const POWER: &[&str] = &[
@@ -230,7 +252,7 @@ const ADDED_FOR_INFINIBAND: &[&str] = &[
 fn every_field_value_and_rpc_is_the_deployed_one() {
     let ours = lines_of(&FileDescriptorSet::decode(proto::DESCRIPTORS).unwrap());
     let deployed = rows().filter(|row| row[0] != "absent").map(|row| row.join(" "));
-    let more = [ADDED_FOR_SYSTEMS, POWER, NOTIFICATIONS, ROLLOUTS, INFINIBAND, ADDED_FOR_INFINIBAND].concat();
+    let more = [ADDED_FOR_SYSTEMS, POWER, HOLDINGS, NOTIFICATIONS, ROLLOUTS, INFINIBAND, ADDED_FOR_INFINIBAND].concat();
     let deployed = deployed.chain(more.into_iter().map(str::to_owned));
     let spoken: BTreeSet<String> = deployed.chain(ADDED.into_iter().chain(NEWER).map(str::to_owned)).collect();
     let missing: Vec<_> = spoken.difference(&ours).collect();

@@ -148,7 +148,7 @@ impl Agent {
         }
     }
 
-    /// The pass from its poll to its report. Returns what it has found, and whether HBN was replaced meanwhile.
+    /// The pass from its poll to its report. Returns what it has found, and whether the next pass is due at once.
     async fn carry_out(&mut self, fetched: Fetched) -> (Findings, bool) {
         let cuts_off = fetched.instruction.cuts_off_host();
         if cuts_off && !self.representors.are_down() {
@@ -161,6 +161,7 @@ impl Agent {
         self.metadata.follow(&fetched.instruction);
         self.metadata.connect(&mut self.site);
         self.metadata.serve(self.dpu.verified_versions());
+        let is_refused = matches!(fetched.instruction, Instruction::KeepLast);
         self.follow(fetched.instruction).await;
         if !self.desired.cuts_off_host() {
             self.install_policy().await;
@@ -173,6 +174,7 @@ impl Agent {
         }
         self.set_representors().await;
         self.metadata.serve(self.dpu.verified_versions());
+        let has_moved = fetched.reachable && self.site.relocate(&self.settings, self.dpu.marker()).await;
         let mut findings = self.check().await;
         self.metadata.listen(&mut findings).await;
         let replaced = self.follow_container();
@@ -186,10 +188,10 @@ impl Agent {
             }
         }
         if fetched.reachable {
-            self.report(findings.report()).await;
+            self.report(findings.report(), is_refused).await;
             self.metadata.relay(&mut self.site).await;
         }
-        (findings, replaced)
+        (findings, replaced || has_moved)
     }
 
     /// Waits until the pass after this one is due: at its time, or earlier if the controller announces a change or the
@@ -253,7 +255,7 @@ impl Agent {
     async fn follow(&mut self, instruction: Instruction) {
         // Also from a response that this agent cannot render, as its successor may.
         if let (Instruction::Config(response), Some(program)) = (&instruction, &mut self.program) {
-            program.follow(response.software.as_ref());
+            program.follow(response);
         }
         if let Some(version) = self.release.find(&self.settings).await {
             self.desired.set_hbn_version(version);
@@ -330,6 +332,9 @@ impl Agent {
             );
         }
         self.site.check_certificate(&mut findings);
+        if let Some(error) = self.site.address_error() {
+            findings.alert(Probe::NetworkConfig, Some("controller"), Severity::Notice, format!("This DPU {error}"));
+        }
         self.representors.report(&mut findings);
         // If HBN is away, there is an alert for that already.
         if !findings.is_hbn_unreachable() {
@@ -338,6 +343,10 @@ impl Agent {
         for loss in self.desired.target().iter().flat_map(|target| &target.detours).filter_map(|it| it.loss()) {
             let message = format!("NVUE has refused a setting, so {loss}");
             findings.alert(Probe::NetworkConfig, None, Severity::Notice, message);
+        }
+        if let Some(ways) = self.desired.lost_ways() {
+            let message = format!("The templates lose permitted ways: {ways}");
+            findings.alert(Probe::NetworkConfig, Some("templates"), Severity::Notice, message);
         }
         self.was_settling = self.settings.probes(ProbeFamily::PostConfigCheck) && self.settles_in().is_some();
         if self.was_settling {
@@ -356,7 +365,7 @@ impl Agent {
         findings
     }
 
-    async fn report(&mut self, health: &HealthReport) {
+    async fn report(&mut self, health: &HealthReport, is_refused: bool) {
         if !self.site.takes_reports() {
             return;
         }
@@ -375,9 +384,14 @@ impl Agent {
             dhcp_requests: last_dhcp_requests(&self.settings.dhcp, self.desired.last()),
             host_mac: self.settings.hbn.host_mac,
             installation_id: crate::state::installation_id(&self.settings.state_dir),
+            holdings: if is_refused { crate::state::holdings(&self.settings.state_dir) } else { None },
             software: RunningSoftware {
                 templates_sha256: self.running_templates.clone(),
                 takes_templates: self.desired.takes_templates(),
+                takes_nameservers: self.settings.dhcp.nameservers.is_empty(),
+                takes_ntp_servers: self.settings.dhcp.ntp_servers.is_empty(),
+                takes_controllers: self.settings.updates.controllers,
+                controller_error: self.site.address_error().unwrap_or_default().to_owned(),
                 ..self.program.as_ref().map(|program| program.running(&self.settings)).unwrap_or_default()
             },
         };

@@ -4,9 +4,9 @@ use proto::{
     MachineId,
     common::InstanceId,
     forge::{
-        DpuNetworkStatus, FlatInterfaceConfig, InstanceInterfaceStatusObservation, InstancePhoneHomeLastContactRequest,
-        InterfaceFunctionType, LastDhcpRequest, ManagedHostNetworkConfigResponse, NetworkSecurityGroupStatus,
-        RunningSoftware,
+        DpuHoldings, DpuNetworkStatus, FlatInterfaceConfig, InstanceInterfaceStatusObservation,
+        InstancePhoneHomeLastContactRequest, InterfaceFunctionType, LastDhcpRequest, ManagedHostNetworkConfigResponse,
+        NetworkSecurityGroupStatus, RunningSoftware,
     },
 };
 use types::{HealthReport, MacAddress};
@@ -35,6 +35,8 @@ pub(crate) struct Report<'a> {
     /// Id of the installation, if the controller has installed this DPU.
     pub(crate) installation_id: Option<String>,
     pub(crate) software: RunningSoftware,
+    /// What the DPU uses, if the controller has refused to configure it.
+    pub(crate) holdings: Option<DpuHoldings>,
 }
 
 impl Controller {
@@ -89,6 +91,7 @@ fn message(id: &MachineId, certificate_expiry: Option<i64>, report: &Report<'_>)
         dpu_extension_services: report.desired.map(extension_services::observations).unwrap_or_default(),
         installation_id: report.installation_id.clone(),
         software: Some(report.software.clone()),
+        holdings: report.holdings.clone(),
         ..DpuNetworkStatus::default()
     }
 }

@@ -29,6 +29,10 @@ struct StoredIntent {
     isolated: bool,
     #[prost(message, optional, tag = "2")]
     config: Option<ManagedHostNetworkConfigResponse>,
+    /// The network version since which no instance or quarantine has begun or ended. An older agent drops this field when
+    /// it writes the file, so the field never covers a time that such an agent has run.
+    #[prost(string, tag = "10")]
+    unchanged_since: String,
 }
 
 impl Intent {
@@ -66,11 +70,11 @@ impl Intent {
     }
 
     pub(crate) fn digest(&self) -> Digest {
-        Digest::of(&[&self.encode()])
+        Digest::of(&[&self.encode(String::new())])
     }
 
-    fn encode(&self) -> Vec<u8> {
-        let stored = StoredIntent { isolated: self.is_isolated(), config: self.last().cloned() };
+    fn encode(&self, unchanged_since: String) -> Vec<u8> {
+        let stored = StoredIntent { isolated: self.is_isolated(), config: self.last().cloned(), unchanged_since };
         stored.encode_to_vec()
     }
 }
@@ -78,6 +82,17 @@ impl Intent {
 /// Whether a response blocks all traffic of the host.
 pub(crate) fn is_quarantine(response: &ManagedHostNetworkConfigResponse) -> bool {
     response.managed_host_config.as_ref().is_some_and(|managed| managed.quarantine_state.is_some())
+}
+
+/// True if no instance or quarantine begins or ends between two configurations.
+fn has_same_use(last: &ManagedHostNetworkConfigResponse, next: &ManagedHostNetworkConfigResponse) -> bool {
+    last.instance_id == next.instance_id && is_quarantine(last) == is_quarantine(next)
+}
+
+/// A stored configuration, with the network version since which no instance or quarantine has begun or ended.
+pub(super) struct LastConfig {
+    pub(super) config: ManagedHostNetworkConfigResponse,
+    pub(super) unchanged_since: String,
 }
 
 /// The file that holds the last [`Intent`]; it may hold a password, so only its owner reads it.
@@ -100,14 +115,35 @@ impl IntentFile {
             Err(error) => return Err(error),
         };
         match StoredIntent::decode(bytes.as_slice()) {
-            Ok(StoredIntent { isolated: true, config }) => Ok(Some(Intent::Isolated { last: config.map(Box::new) })),
+            Ok(StoredIntent { isolated: true, config, .. }) => {
+                Ok(Some(Intent::Isolated { last: config.map(Box::new) }))
+            }
             Ok(StoredIntent { config, .. }) => Ok(config.map(|response| Intent::Config(Box::new(response)))),
             Err(error) => Err(io::Error::new(io::ErrorKind::InvalidData, error)),
         }
     }
 
     pub(crate) fn write(&self, intent: &Intent) -> io::Result<()> {
-        write_private(&self.0, &intent.encode())
+        let mut unchanged_since = String::new();
+        if let Intent::Config(next) = intent {
+            unchanged_since = match self.last_config() {
+                Some(last) if has_same_use(&last.config, next) => last.unchanged_since,
+                _ => next.managed_host_config_version.clone(),
+            };
+        }
+        write_private(&self.0, &intent.encode(unchanged_since))
+    }
+
+    /// Returns the stored configuration, or `None` if there is none that can be read.
+    pub(super) fn last_config(&self) -> Option<LastConfig> {
+        let bytes = types::read_file(&self.0, crate::MAX_FILE_BYTES).ok()?;
+        let stored = StoredIntent::decode(bytes.as_slice()).ok()?;
+        let config = stored.config?;
+        let mut unchanged_since = stored.unchanged_since;
+        if unchanged_since.is_empty() {
+            unchanged_since = config.managed_host_config_version.clone();
+        }
+        Some(LastConfig { config, unchanged_since })
     }
 
     /// Removes the file. An agent that starts without it leaves the DPU as it is.

@@ -2,8 +2,10 @@
 //! module above may call it.
 
 mod builds;
+mod controllers;
 mod digest;
 mod failed_trials;
+mod holdings;
 mod installation_id;
 mod intent;
 mod lock;
@@ -12,8 +14,10 @@ mod private_file;
 mod status;
 
 pub(crate) use builds::{Build, Builds, FailedBuild};
+pub(crate) use controllers::KnownControllers;
 pub(crate) use digest::Digest;
 pub(crate) use failed_trials::FailedTrials;
+pub(crate) use holdings::holdings;
 pub(crate) use installation_id::installation_id;
 pub(crate) use intent::{Intent, IntentFile, is_quarantine};
 pub use lock::StateDirLock;

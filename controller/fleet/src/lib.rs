@@ -55,5 +55,6 @@ pub use records::{
 pub use records::{ApiToken, IbPartition, ItemContent, NamedItem, Tenant, TokenRole, Usage};
 pub use records::{ClientKind, Lease};
 pub use records::{DatabaseTrust, Found, SYSTEM_DISK, TypedFinding, UnreadableFinding};
+pub use records::{Holding, Holdings, HoldingsTable, SinceBackup};
 pub use records::{ImageUrl, InstallSource, InstallStage, Installation, disk_label_choice};
 pub use records::{Interruption, Interruptions};

@@ -5,7 +5,7 @@ use std::time::{Duration, SystemTime};
 use clap::builder::PossibleValuesParser;
 use fleet::TokenRole;
 use proto::{
-    site::{ApiToken, ApiTokenRef, CreateApiTokenRequest, ListApiTokensRequest},
+    site::{ApiToken, ApiTokenRef, ConfirmApiTokensRequest, CreateApiTokenRequest, ListApiTokensRequest},
     tenants::TenantRef,
 };
 
@@ -39,6 +39,15 @@ pub(crate) enum TokenCommand {
     },
     /// Lists the tokens, with their expiry and last use
     List,
+    /// Lets tokens work again that a start on an older copy of the database has suspended; needs a certificate
+    Confirm {
+        /// Their names
+        #[arg(required_unless_present = "all")]
+        names: Vec<String>,
+        /// Confirms all suspended tokens; first revoke those that were revoked after the copy was made
+        #[arg(long, conflicts_with = "names")]
+        all: bool,
+    },
     /// Revokes a token at once, and the tokens that were created with it
     Revoke {
         /// Its name
@@ -81,6 +90,16 @@ pub(crate) async fn run(command: TokenCommand, mut controller: Controller, forma
             let headers = ["NAME", "ROLE", "EXPIRES", "LAST USED", "CREATED BY"];
             format.answer(&answer, |answer| table(headers, answer.tokens.iter().map(row).collect(), "no tokens"))
         }
+        TokenCommand::Confirm { names, all } => {
+            let request = ConfirmApiTokensRequest { names, all };
+            let answer = controller.site.confirm_api_tokens(request).await.map_err(failure)?.into_inner();
+            format.answer(&answer, |answer| {
+                if answer.names.is_empty() {
+                    return "none of the tokens is suspended".to_owned();
+                }
+                answer.names.iter().map(|name| format!("token {name} works again")).collect::<Vec<_>>().join("\n")
+            })
+        }
         TokenCommand::Revoke { name } => {
             let answer = controller.site.revoke_api_token(ApiTokenRef { name }).await.map_err(failure)?.into_inner();
             format.answer(&answer, |answer| {
@@ -96,7 +115,12 @@ fn row(token: &ApiToken) -> [String; 5] {
         [] => token.role.clone(),
         actions => format!("{} ({})", token.role, actions.join(", ")),
     };
-    let expires = format!("{}{}", clock(&token.expires_at), if token.expired { " (expired)" } else { "" });
+    let mut expires = clock(&token.expires_at);
+    if token.expired {
+        expires += " (expired)";
+    } else if token.suspended {
+        expires += " (suspended)";
+    }
     let used =
         if token.last_used_at.is_empty() { "never".to_owned() } else { ago(&token.last_used_at, SystemTime::now()) };
     [token.name.clone(), role, expires, used, token.created_by.clone()]

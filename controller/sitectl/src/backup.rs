@@ -76,10 +76,10 @@ pub(crate) struct RestoreArgs {
 
 #[derive(clap::Args)]
 pub(crate) struct ResumeArgs {
-    /// Only show which DPUs have not confirmed the restored state
+    /// Only show which DPUs have not confirmed the restored state, and what would be cut
     #[arg(long)]
     dry_run: bool,
-    /// Resumes without those DPUs: their addresses can be reallocated, and the rules can restart or wipe their hosts
+    /// Resumes without those DPUs: their hosts stay as they are, and what they have reported goes to nobody else
     #[arg(long, conflicts_with = "dry_run")]
     force: bool,
 }
@@ -178,5 +178,19 @@ fn progress(answer: &ResumeSiteResponse) -> String {
         format!("{verdict}: {confirmed} of {all} DPUs have confirmed the restore of {}", clock(&answer.restored_at));
     let row = |dpu: &UnconfirmedDpu| [dpu.dpu.clone(), dpu.host.clone(), dpu.why.clone()];
     let rows = table(["DPU", "HOST", "WHY NOT"], answer.unconfirmed.iter().map(row).collect(), "");
-    format!("{summary}\n\n{rows}").trim_end().to_owned()
+    let mut paragraphs = vec![summary, rows.trim_end().to_owned()];
+    if answer.rollout_dpus > 0 {
+        paragraphs.push(format!(
+            "Confirmed DPUs that differ only by rollouts: {}. The resume gives them the restored fleet configuration, \
+             and erases nobody.",
+            answer.rollout_dpus
+        ));
+    }
+    for (heading, sentences) in [("What would be cut:", &answer.cuts), ("Left to decide:", &answer.next_steps)] {
+        if !sentences.is_empty() {
+            paragraphs.push(format!("{heading}\n  {}", sentences.join("\n  ")));
+        }
+    }
+    paragraphs.retain(|paragraph| !paragraph.is_empty());
+    paragraphs.join("\n\n")
 }

@@ -151,6 +151,13 @@ impl Gatekeeper {
         if token.has_expired(now) {
             return Err(Status::unauthenticated(format!("the token `{}` expired at {}", token.name, token.expires_at)));
         }
+        if self.site.as_ref().is_some_and(|site| site.0.is_token_suspended(&token)) {
+            return Err(Status::unauthenticated(format!(
+                "the token `{}` is suspended, because the site's database is an older copy: an operator with a \
+                 certificate can run `sitectl token confirm`",
+                token.name
+            )));
+        }
         site.api_tokens.note_use(hash, now);
         Ok(token)
     }

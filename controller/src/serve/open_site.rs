@@ -52,8 +52,8 @@ pub(super) async fn open(config: &Config) -> Result<OpenSite, ServeError> {
     store.note_empty_start(config.new_site).await?;
     if store.notice_old_copy().await? {
         warn!(
-            "the database is an OLDER COPY of this site's: its open restarts and reinstallations are dropped, and no host \
-             is changed until its DPU reports. Stop, and run `sitectl restore --external`"
+            "the database is an OLDER COPY of this site's: the site is paused as after a restore, and its API tokens are \
+             suspended. Put the right database back, or go on with `sitectl resume --dry-run`"
         );
     }
     let site = match load_site(&store, config, site_file.as_ref(), is_imported).await {

@@ -172,13 +172,14 @@ async fn a_restored_site_waits_until_its_dpus_confirm_it() {
     let lines: Vec<String> = said.lines().map(|line| line.split_whitespace().collect::<Vec<_>>().join(" ")).collect();
     assert!(code == 1 && lines[0].starts_with("the site stays paused: 2 of 5 DPUs have confirmed"), "{said}");
     assert_eq!(
-        lines[3..],
+        lines[3..6],
         [
             &format!("{} is not in the backup: add its host", dpu(3, 0)),
             "host-1-dpu0 host-1 serves an instance that is not in the backup",
             "host-1-dpu1 host-1 has not reported since the restore",
         ]
     );
+    assert!(said.contains("`dpu accept host-1-dpu0` disconnects instance") && said.contains("host-1 ERASED"), "{said}");
 
     let mut operators = daemon.operators().await;
     operators.add_hosts(three).await.unwrap();

@@ -241,7 +241,7 @@ impl Site {
                 self.count("orders to isolate");
             }
             Err(status) => {
-                // By docs/backup.md, a DPU keeps what it runs while the database may know less than it does.
+                // By docs/recovery.md, a DPU keeps what it runs while the database may know less than it does.
                 let is_fenced = is_inherited && status.code() == Code::FailedPrecondition;
                 let is_right =
                     is_known || is_fenced || status.code() == Code::Unavailable && self.answers_without_fault(at).await;

@@ -156,7 +156,7 @@ impl Site {
         if spec.initial_state != "Ready" {
             host.is_new = true;
         } else if host.rented.is_none() {
-            // docs/backup.md: whoever adds a host as `Ready` answers for a previous owner's data, of which no DPU knows.
+            // docs/recovery.md: whoever adds a host as `Ready` answers for a previous owner's data, of which no DPU knows.
             host.disk = None;
         }
         let what = format!("{} is added again, in `{}`", spec.name, spec.initial_state);

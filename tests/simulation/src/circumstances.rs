@@ -72,21 +72,6 @@ impl Site {
         });
     }
 
-    /// Notes the DPUs whose addresses the site cannot spare for a new instance: it spares those that fenced DPUs report.
-    pub(crate) fn note_allocation(&mut self, instance: &str) {
-        let recovery = &mut self.world.recovery;
-        for at in &recovery.inherited_dpus {
-            let id = &self.dpus[*at].id;
-            let has_reported_fenced = self.truth.host_of_dpu(id).is_some_and(|record| {
-                let report = record.observations.get(id);
-                record.numbers_of(id).held.zip(report).is_some_and(|(held, report)| report.observed_at >= held.since)
-            });
-            if !has_reported_fenced {
-                recovery.blind_allocations.insert((instance.to_owned(), *at));
-            }
-        }
-    }
-
     /// Notes the hosts that serve an instance to which the database has yet to hand them over.
     pub(crate) fn note_lost_hand_overs(&mut self) {
         for at in 0..self.hosts.len() {

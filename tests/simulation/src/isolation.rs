@@ -72,12 +72,7 @@ impl Site {
             self.report_sharing(&users, &what, [one.dpu, other.dpu]);
         };
         if one.port.address == other.port.address {
-            let when = if self.is_blind_reuse(one, other) {
-                " (given again while its DPU was silent or accepted)"
-            } else {
-                ""
-            };
-            share(format!("the address {}{when}", one.port.address));
+            share(format!("the address {}", one.port.address));
         }
         if one.tenant == other.tenant {
             return;
@@ -87,14 +82,6 @@ impl Site {
         } else if one.port.reaches(other.port) || other.port.reaches(one.port) {
             share(format!("a path between {} and {}", one.port.address, other.port.address));
         }
-    }
-
-    /// Whether one instance was allocated while no report of a fenced DPU told the site of the other.
-    fn is_blind_reuse(&self, one: &TenantPort<'_>, other: &TenantPort<'_>) -> bool {
-        let blind = &self.world.recovery.blind_allocations;
-        [(one, other), (other, one)]
-            .into_iter()
-            .any(|(lost, new)| self.is_inherited(lost.dpu) && blind.contains(&(new.instance.to_owned(), lost.dpu)))
     }
 
     /// No two DPUs have the same loopback address or AS number, by which the fabric would mix their tenants up.

@@ -208,7 +208,7 @@ impl Site {
             }
         }
         // An operator can have a free host erased: by a rule (docs/interlocks.md, "What rules still decide"), or by
-        // accepting its DPU (docs/backup.md, "After a restore").
+        // accepting its DPU (docs/recovery.md).
         let may_be_by_rule = self.setup.has_own_rules || self.has_edited_rules() || self.is_misled(at);
         let is_ordered = may_be_by_rule || self.world.recovery.accepted_hosts.contains(&at);
         if !host.is_new && host.rented.is_none() && !is_ordered {

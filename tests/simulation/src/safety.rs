@@ -47,9 +47,7 @@ impl Site {
                 bail!("{} is given to {} with data of {former}", host.name, instance.tenant);
             }
             host.rented = Some((id.clone(), self.machines.with(&host.bmc, |machine| machine.boots)));
-            if self.tenants.insert(id.clone(), instance.tenant.clone()).is_none() {
-                self.note_allocation(&id);
-            }
+            self.tenants.insert(id, instance.tenant.clone());
         }
         Ok(())
     }

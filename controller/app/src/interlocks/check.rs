@@ -29,6 +29,7 @@ use types::Timestamp;
 use super::{
     hold::{Cause, Hold, Interlock},
     intent::Intent,
+    lost_hand_over,
     pass::OperatorPass,
     tenancy::{instance_request, unreleased_instance, was_being_handed_over},
     unknown_tenant::{has_reported_since, unknown_tenant_risk},
@@ -140,6 +141,9 @@ pub(crate) fn check(
     let held = |cause| Err(Refusal::Held(Hold { action: intent.name, cause }));
     if let Some(cause) = unknown_tenant_risk(record, circumstances.undeclared_since) {
         return held(cause);
+    }
+    if lost_hand_over::is_open(record) {
+        return held(Cause::LostHandOver);
     }
     let has_pass = OperatorPass::covers(record, intent, circumstances.now);
     if !has_pass && let Some(harm) = harm {

@@ -75,6 +75,8 @@ pub(crate) enum Cause {
     Fenced(String),
     /// The primary DPU has not reported since the database was restored.
     Restored,
+    /// A restore has lost whether the host was handed over to its tenant.
+    LostHandOver,
     /// The primary DPU has not reported since the database began empty.
     EmptyStart,
     /// A stored finding cannot be read. The text names it and the way out.
@@ -108,7 +110,9 @@ impl Hold {
     pub(crate) fn interlock(&self) -> Interlock {
         match self.cause {
             Cause::Harm(harm) => Interlock::named(harm.interlock()).unwrap_or(Interlock::Tenant),
-            Cause::Fenced(_) | Cause::Restored | Cause::EmptyStart | Cause::Unreadable(_) => Interlock::Database,
+            Cause::Fenced(_) | Cause::Restored | Cause::LostHandOver | Cause::EmptyStart | Cause::Unreadable(_) => {
+                Interlock::Database
+            }
             Cause::OtherMachine(_) => Interlock::Machine,
             Cause::TooManyRetired => Interlock::Fleet,
             Cause::BudgetUsedUp => Interlock::Budget,
@@ -161,6 +165,10 @@ impl Hold {
             Cause::Restored => format!(
                 "its primary DPU has not reported since the restore, so it may have a tenant. {pass} says that the \
                  database is right about it"
+            ),
+            Cause::LostHandOver => format!(
+                "the backup is from before its hand-over, so its tenant may use it already. If so, run \
+                 `sitectl interlock return {host}`. Otherwise {pass} hands it over, which restarts it"
             ),
             Cause::EmptyStart => format!(
                 "the database began empty and its primary DPU has not reported, so it may have a tenant. {pass} says \

@@ -21,6 +21,7 @@
 //! retirement       what cannot be undone on a host, and so needs a request or a budget
 //! intent           what the rules want to do, by its effect on a tenant
 //! unknown_tenant   whether a host may have a tenant that the database does not know
+//! lost_hand_over   whether a restore has lost that a tenant has got the host
 //! hold             why a host is held, in words and as it is stored
 //! unreadable       stored findings that cannot be read, and what may replace them
 //! tenancy          whether a tenant uses the host, and what has been agreed to
@@ -30,6 +31,7 @@
 mod check;
 mod hold;
 mod intent;
+pub(crate) mod lost_hand_over;
 mod pass;
 mod retirement;
 mod tenancy;
@@ -43,6 +45,6 @@ pub use hold::{Held, Interlock};
 pub(crate) use intent::Intent;
 pub(crate) use pass::OperatorPass;
 pub(crate) use retirement::Retirement;
-pub(crate) use tenancy::{Tenancy, is_handed_over, tenancy_facts};
+pub(crate) use tenancy::{Tenancy, is_handed_over, may_have_booted_for_tenant, tenancy_facts};
 pub(crate) use unknown_tenant::{has_reported_since, is_doubt_settled, unknown_tenant_risk};
 pub(crate) use unreadable::{Repair, Unreadable};

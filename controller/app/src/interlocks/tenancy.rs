@@ -59,6 +59,12 @@ impl Tenancy {
         Some(Self { instance: instance.id, state: record.life.state.clone(), consent: Consent::Nothing })
     }
 
+    /// Returns the tenancy of a host whose hand-over the database has lost, or `None` if no state is for `in_use`.
+    pub(crate) fn after_lost_hand_over(record: &HostRecord, rules: &RuleSet) -> Option<Self> {
+        let state = rules.first_state_for(Purpose::InUse)?.clone();
+        Some(Self { instance: record.instance.as_ref()?.id, state, consent: Consent::Nothing })
+    }
+
     /// Returns the tenancy to store before the host is decided, or `None` if nothing has changed. A snapshot is costly,
     /// so `snapshot` is called only if the answer depends on it.
     pub(crate) fn due(record: &HostRecord, rules: &RuleSet, snapshot: impl FnOnce() -> Snapshot) -> Option<Self> {
@@ -116,6 +122,16 @@ pub(super) fn unreleased_instance(record: &HostRecord) -> Option<&Instance> {
 pub(crate) fn is_handed_over(record: &HostRecord) -> bool {
     record.instance.is_some()
         && (!record.host.use_admin_network || Tenancy::may_exist(record) || is_plainly_in_use(record))
+}
+
+/// True if the host is on its tenant's network, and the site's image may have given way to the tenant's system.
+pub(crate) fn may_have_booted_for_tenant(record: &HostRecord) -> bool {
+    if record.instance.is_none() || record.host.use_admin_network {
+        return false;
+    }
+    let network_changed_at = record.host.desired_network_version.micros();
+    let is_restarted = record.started_at().is_some_and(|at| at.micros() >= network_changed_at);
+    is_restarted || tenant_system::may_run(record) || Tenancy::may_exist(record) || is_plainly_in_use(record)
 }
 
 /// Returns what the interlocks remember, as facts. `snapshot` has all other facts of the host.

@@ -3,7 +3,7 @@
 use std::net::IpAddr;
 
 use fleet::{
-    Address, AddressPool, PoolUsage,
+    Address, AddressPool, Holding, PoolUsage,
     network::{Usable, after},
 };
 use ipnet::IpNet;
@@ -63,6 +63,9 @@ pub(super) async fn give_address(
 ) -> Result<IpAddr, AddressError> {
     match wanted {
         Choice::Named(address) if !usable.allows(prefix, address) => Err(AddressError::Unusable { address, prefix }),
+        Choice::Named(address) if tx.with_holdings(|table| table.has(Holding::Address(address))) => {
+            Err(AddressError::Held(address))
+        }
         Choice::Named(address) => {
             let claim = Address { address, pool, owner: owner.to_owned(), since: now, forgotten_at: None };
             match tx.claim_address(&claim).await {
@@ -115,7 +118,7 @@ pub(super) async fn give_addresses(
     Ok(given)
 }
 
-/// The lowest free addresses of `prefix`, as many as there are up to `count`.
+/// The lowest free addresses of `prefix`, as many as there are up to `count`. After a loss of data they are high ones.
 async fn free_addresses(
     tx: &mut Tx,
     prefix: IpNet,
@@ -123,6 +126,10 @@ async fn free_addresses(
     spared: &[IpAddr],
     count: usize,
 ) -> Result<Vec<IpAddr>, StoreError> {
+    if count > 0 && tx.may_have_lost_numbers() {
+        let is_usable = |address| usable.allows(prefix, address) && !spared.contains(&address);
+        return tx.free_addresses_after_loss(prefix, &is_usable, count).await;
+    }
     let only_odd = matches!(usable, Usable::LinkEnds);
     let (mut free, mut next) = (Vec::new(), Some(prefix.network()));
     while let Some(first) = next.filter(|_| free.len() < count) {

@@ -30,8 +30,7 @@ pub async fn allocate_interfaces(
     present: &[InstanceInterface],
     now: Timestamp,
 ) -> Result<Vec<InstanceInterface>, AddressError> {
-    allocate_sparing(tx, site, vpcs, instance, Wanted { interfaces: wanted, present, spared: &[], in_use: &[] }, now)
-        .await
+    allocate_sparing(tx, site, vpcs, instance, Wanted { interfaces: wanted, present, spared: &[] }, now).await
 }
 
 /// The interfaces to allocate for one instance.
@@ -41,8 +40,6 @@ pub(crate) struct Wanted<'a> {
     pub(crate) present: &'a [InstanceInterface],
     /// Addresses that other instances of the same request name.
     pub(crate) spared: &'a [IpAddr],
-    /// Addresses that hosts use although the database may have them as free.
-    pub(crate) in_use: &'a [IpAddr],
 }
 
 /// [`allocate_interfaces`] for one of several instances. No interface gets an address automatically that another names.
@@ -51,16 +48,12 @@ pub(crate) async fn allocate_sparing(
     site: &SiteNetwork,
     vpcs: &[Vpc],
     instance: InstanceId,
-    Wanted { interfaces: wanted, present, spared, in_use }: Wanted<'_>,
+    Wanted { interfaces: wanted, present, spared }: Wanted<'_>,
     now: Timestamp,
 ) -> Result<Vec<InstanceInterface>, AddressError> {
     let owner = instance.to_string();
     let named: Vec<IpAddr> = wanted.iter().flat_map(|want| [want.address, want.ipv6]).flatten().collect();
-    let is_own = |address: &IpAddr| present.iter().any(|has| has.address == *address || has.ipv6 == Some(*address));
-    if let Some(&taken) = named.iter().find(|address| in_use.contains(address) && !is_own(address)) {
-        return Err(AddressError::Held(taken));
-    }
-    let spared = [named.as_slice(), spared, in_use].concat();
+    let spared = [named.as_slice(), spared].concat();
     let choice = |named: Option<IpAddr>| named.map_or(Choice::LowestBut(&spared), Choice::Named);
     let mut interfaces = Vec::with_capacity(wanted.len());
     for want in wanted {

@@ -39,13 +39,16 @@ pub(super) async fn next_number(
     }
 }
 
-/// The lowest free numbers of a pool, as many as there are up to `count`.
+/// The lowest free numbers of a pool, as many as there are up to `count`. After a loss of data they are high ones.
 pub(super) async fn free_numbers(
     tx: &mut Tx,
     pool: NumberPool,
     range: &RangeInclusive<u32>,
     count: usize,
 ) -> Result<Vec<u32>, StoreError> {
+    if count > 0 && tx.may_have_lost_numbers() {
+        return tx.free_numbers_after_loss(pool, range, count).await;
+    }
     let (mut free, mut next) = (Vec::new(), Some(*range.start()));
     while let Some(first) = next.filter(|_| free.len() < count) {
         let found = tx.next_free_number(pool, first).await?.filter(|number| range.contains(number));

@@ -195,6 +195,10 @@ async fn change(
             }
         }
     }
+    // An action can have ended an approved update.
+    if !changes.is_empty() && record.requests.iter().any(fleet::Request::is_approved) {
+        Box::pin(crate::network::renew_for_site_image(tx, record, now)).await?;
+    }
     Ok(())
 }
 

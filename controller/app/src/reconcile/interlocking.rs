@@ -27,7 +27,7 @@ use crate::{
     bmc_identity,
     interlocks::{
         Cause, Circumstances, Hold, Intent, Interlock, Permitted, Refusal, Tenancy, check, is_doubt_settled,
-        tenant_hold, tenant_system,
+        lost_hand_over, tenant_hold, tenant_system,
     },
     status::lasting_counters::lasting_counters,
 };
@@ -245,7 +245,8 @@ pub(super) async fn hold_if_unreadable(context: &Context, record: &HostRecord) -
     Ok(true)
 }
 
-/// Moves the host back to the state in which its tenant had it, if an operator has asked for that.
+/// Moves the host back to the state in which its tenant had it, if an operator has asked for that. A released host whose
+/// hand-over a restore has lost goes there too, so that it is released like any host that was used.
 pub(super) async fn return_to_tenant(
     context: &Context,
     record: &HostRecord,
@@ -253,19 +254,24 @@ pub(super) async fn return_to_tenant(
 ) -> Result<Option<Evaluated>, StoreError> {
     let host = &record.host.id;
     let state_version = record.life.version;
-    if record.finding(host, FindingId::RETURN).is_none() {
+    if record.finding(host, FindingId::RETURN).is_none() && !lost_hand_over::is_released(record) {
         return Ok(None);
     }
     let now = Timestamp::now().max(Timestamp::from_micros(state_version.micros().saturating_add(1)));
     let mut tx = context.store.write().await?;
     tx.remove_finding(host, FindingId::RETURN).await?;
-    let tenancy =
-        Tenancy::for_host(record).ok().flatten().filter(|tenancy| rules.has_state(&tenancy.return_state(rules)));
+    tx.remove_finding(host, FindingId::LOST_HAND_OVER).await?;
+    let tenancy = lost_hand_over::tenancy_to_return_to(record, rules).ok().flatten();
+    let tenancy = tenancy.filter(|tenancy| rules.has_state(&tenancy.return_state(rules)));
     let Some(tenancy) = tenancy else {
         tx.commit().await?;
         return Ok(None);
     };
-    let reason = "an operator has returned it to its tenant".to_owned();
+    let reason = if lost_hand_over::is_released(record) {
+        "it is released, and may have been used since the backup".to_owned()
+    } else {
+        "an operator has returned it to its tenant".to_owned()
+    };
     let transition = Transition {
         to: tenancy.return_state(rules),
         counters: lasting_counters(&tx.life(host).await?, rules),

@@ -42,11 +42,13 @@ pub(super) async fn current_record(context: &Context, host: &MachineId) -> Resul
 /// Removes requests that no rule can read any more, with an audit event.
 async fn drop_obsolete_requests(context: &Context, host: &MachineId) -> Result<(), StoreError> {
     let mut tx = context.store.write().await?;
-    let obsolete: Vec<_> = obsolete_requests(&tx.host_record(host).await?).collect();
+    let record = tx.host_record(host).await?;
+    let obsolete: Vec<_> = obsolete_requests(&record).collect();
     let Some((_, cause)) = obsolete.first() else { return Ok(()) };
     for (kind, _) in &obsolete {
         tx.remove_request(host, *kind).await?;
     }
+    crate::network::renew_for_site_image(&mut tx, &record, Timestamp::now()).await?;
     let kinds: Vec<_> = obsolete.iter().map(|(kind, _)| kind.to_string()).collect();
     tx.describe(format!("ended the request {}", kinds.join(", ")));
     tx.set_author(Some(&Author::controller(*cause)));

@@ -27,6 +27,12 @@ impl SiteImage {
     }
 }
 
+/// True if the DPUs of an instance have to let the site's discovery image through, given its host's open requests.
+#[must_use]
+pub fn admits_site_image(instance: &Instance, requests: &[Request]) -> bool {
+    SiteImage::of(instance, requests).is_some()
+}
+
 /// The security group of an instance's interface.
 #[derive(Debug)]
 pub(super) struct PortGroup<'a> {

@@ -49,6 +49,7 @@ impl ForgeService {
                 dpu_extension_services: seen.details.extension_services,
                 installation_id: seen.details.installation_id,
                 software: seen.details.software.map(|software| *software),
+                holdings: None,
             });
         }
         Ok(forge::ManagedHostNetworkStatusResponse { all, next_page_token })
@@ -120,7 +121,8 @@ fn parse_observation(
 }
 
 fn storable_software(mut runs: forge::RunningSoftware) -> Box<forge::RunningSoftware> {
-    for text in [&mut runs.agent_sha256, &mut runs.templates_sha256, &mut runs.agent_error] {
+    for text in [&mut runs.agent_sha256, &mut runs.templates_sha256, &mut runs.agent_error, &mut runs.controller_error]
+    {
         *text = storable_text(text);
     }
     Box::new(runs)

@@ -17,5 +17,6 @@ pub(super) fn token_to_proto(token: ApiToken) -> site::ApiToken {
         actions: token.actions,
         tenant: token.tenant.unwrap_or_default(),
         created_by: token.created_by,
+        suspended: false,
     }
 }

@@ -8,7 +8,6 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use fleet::DatabaseTrust;
 use types::Timestamp;
 
 use crate::{
@@ -45,7 +44,7 @@ impl Store {
         write_private(&file, format!("{mark}\n").as_bytes()).map_err(|error| fault(&file, &error))
     }
 
-    /// If the database is older than the file says, leaves it as a restore and a forced resume would, and returns true.
+    /// If the database is older than the file says, pauses the site, suspends its API tokens, and returns true.
     /// For each start, before [`Store::load_pause`].
     ///
     /// # Errors
@@ -60,13 +59,13 @@ impl Store {
         let (mut tx, now) = (self.write().await?, Timestamp::now());
         // An empty database has an interlock of its own.
         let is_copy = tx.has_had_hosts().await?;
+        tx.suspend_api_tokens().await?;
         if is_copy {
             tx.distrust_backup(now).await?;
-            for host in tx.hosts().await? {
-                tx.put_unless_unreadable(&host.id, &DatabaseTrust::FINDING, &DatabaseTrust::InDoubt, now).await?;
-            }
             tx.set_author(Some(&Author::controller("nobody has run `sitectl restore`")));
-            tx.describe("found that the database is an older copy, and dropped its open restarts and reinstallations");
+            tx.describe("found that the database is an older copy, paused the site, and suspended its API tokens");
+        } else {
+            tx.note_lost_database().await?;
         }
         tx.raise_progress(reached).await?;
         tx.commit().await.map(|()| is_copy)

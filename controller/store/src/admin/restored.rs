@@ -31,20 +31,24 @@ const MAX_UNKNOWN: usize = 1_000;
 impl Tx {
     /// Pauses the site from its next start on. Tokens may have been used or revoked since the backup, so all are removed.
     pub(crate) async fn mark_restored(&mut self, now: Timestamp) -> Result<()> {
-        let removed = sqlx::query("DELETE FROM enrolment_tokens").execute(&mut *self.inner).await;
-        removed.map_err(failed("removing enrolment tokens"))?;
         for token in self.api_tokens().await? {
             self.delete_api_token(&token).await?;
         }
-        let of_hosts = sqlx::query("DELETE FROM findings WHERE name = $1").bind(FindingId::BOOT_TOKEN.name());
-        of_hosts.execute(&mut *self.inner).await.map_err(failed("removing the tokens of discovery images"))?;
-        self.distrust_backup(now).await?;
         self.raise_progress(now.micros()).await?;
-        self.put_site_note(RESTORED, &now.micros().to_string()).await
+        self.distrust_backup(now).await
     }
 
-    /// Ends what may have been done since the backup, and notes which versions of DPUs it cannot know.
+    /// Takes the precautions that a restore and a noticed older copy share. It pauses the site, ends what may have been
+    /// used or done since the backup, and notes which versions of DPUs the backup cannot know.
     pub(super) async fn distrust_backup(&mut self, now: Timestamp) -> Result<()> {
+        self.put_site_note(RESTORED, &now.micros().to_string()).await?;
+        let removed = sqlx::query("DELETE FROM enrolment_tokens").execute(&mut *self.inner).await;
+        removed.map_err(failed("removing enrolment tokens"))?;
+        let query = sqlx::query("SELECT machine_id FROM findings WHERE name = $1").bind(FindingId::BOOT_TOKEN.name());
+        for row in query.fetch_all(&mut *self.inner).await.map_err(failed("reading the tokens of discovery images"))? {
+            let host: MachineId = Row(&row).parsed("machine_id")?;
+            self.remove_finding(&host, FindingId::BOOT_TOKEN).await?;
+        }
         self.fail_restored_installations(now).await?;
         self.drop_restored_requests().await?;
         let newest = self.hosts().await?.iter().map(|host| host.desired_network_version.micros()).max();
@@ -71,6 +75,8 @@ impl Store {
         let (mut tx, micros) = (self.read().await?, |note: Option<String>| note?.parse::<u64>().ok());
         self.pause.newest_version.store(micros(tx.site_note(NEWEST).await?).unwrap_or_default(), Ordering::Relaxed);
         self.pause.since.send_replace(micros(tx.site_note(RESTORED).await?).map(Timestamp::from_micros));
+        self.load_holdings(&mut tx).await?;
+        self.load_suspended_tokens(&mut tx).await?;
         self.load_interlock_notes(&mut tx).await
     }
 

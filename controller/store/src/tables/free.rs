@@ -76,7 +76,7 @@ impl Tx {
         Ok(PoolUsage { held, forgotten })
     }
 
-    async fn with_ranges<T>(&mut self, read: impl FnOnce(&Ranges) -> T) -> Result<T> {
+    pub(super) async fn with_ranges<T>(&mut self, read: impl FnOnce(&Ranges) -> T) -> Result<T> {
         let in_use = Arc::clone(&self.in_use.shared);
         if let Some(ranges) = &*in_use.ranges() {
             return Ok(read(ranges));

@@ -74,6 +74,7 @@ impl Store {
             inner,
             changes_work: false,
             credentials: Arc::clone(&self.credentials),
+            pause: Arc::clone(&self.pause),
             logins: Logins::new(),
             touched: Touched::default(),
             what: String::new(),

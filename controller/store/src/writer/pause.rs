@@ -2,9 +2,13 @@
 
 use std::{
     collections::BTreeSet,
-    sync::{Mutex, atomic::AtomicU64},
+    sync::{
+        Mutex, RwLock,
+        atomic::{AtomicBool, AtomicU64},
+    },
 };
 
+use fleet::HoldingsTable;
 use proto::MachineId;
 use tokio::sync::watch;
 use types::Timestamp;
@@ -19,4 +23,12 @@ pub(crate) struct Pause {
     pub(crate) accepted: Mutex<BTreeSet<MachineId>>,
     /// DPUs that have called during it, and that the site does not know.
     pub(crate) unknown_dpus: Mutex<BTreeSet<MachineId>>,
+    /// What DPUs may use without a record. It outlasts the pause.
+    pub(crate) holdings: RwLock<HoldingsTable>,
+    /// The database began empty, and something has shown that the site had another one before.
+    pub(crate) follows_lost_database: AtomicBool,
+    /// The time of the last restore or empty start, in microseconds.
+    pub(crate) lost_at: AtomicU64,
+    /// The hashes of the API tokens that are refused until an operator confirms them.
+    pub(crate) suspended_tokens: RwLock<BTreeSet<String>>,
 }

@@ -16,6 +16,7 @@ use super::{
     commit_group::{CommitGroup, Finished},
     handle::Store,
     in_use::Changes,
+    pause::Pause,
     touched::Touched,
 };
 use crate::{
@@ -124,6 +125,7 @@ pub struct Tx {
     /// Whether it changes work orders, which others wait for.
     pub(crate) changes_work: bool,
     pub(crate) credentials: Arc<Credentials>,
+    pub(crate) pause: Arc<Pause>,
     /// Changed logins.
     pub(crate) logins: Logins,
     pub(crate) touched: Touched,

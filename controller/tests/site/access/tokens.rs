@@ -296,3 +296,31 @@ async fn sitectl_manages_and_uses_tokens_and_a_backup_revives_none() {
     assert_eq!(lists_hosts(daemon.channel().await, secret).await, Code::Unauthenticated);
     daemon.stop().await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_tokens_of_an_older_copy_wait_for_an_operator_with_a_certificate() {
+    let restarted = async |site: Guarded, progress: &str| {
+        let Guarded { ca, daemon, _dir: dir } = site;
+        daemon.stop().await;
+        fs::write(dir.path().join("site.db.progress"), progress).unwrap();
+        let settings = config_of(dir.path(), 2, &write_tls(dir.path(), &ca));
+        Guarded { ca, daemon: start(dir.path(), settings).await, _dir: dir }
+    };
+    let naming = |name: &str| site::ConfirmApiTokensRequest { names: vec![name.into()], all: false };
+    let site = site_with("").await;
+    let kept = create(&site, "kept", "operator").await;
+    let leaked = create(&site, "leaked", "operator").await;
+
+    let site = restarted(site, &i64::MAX.to_string()).await;
+    assert_eq!(lists_hosts(site.channel(None), &kept).await, Code::Unauthenticated);
+    assert_eq!(code(operator(&site).confirm_api_tokens(naming("other")).await), Code::NotFound);
+    operator(&site).confirm_api_tokens(naming("kept")).await.unwrap();
+    let by_token = SiteClient::new(site.channel(None)).confirm_api_tokens(authorized(&kept, naming("leaked"))).await;
+    assert_eq!(code(by_token), Code::PermissionDenied);
+    operator(&site).resume_site(site::ResumeSiteRequest { force: true, dry_run: false }).await.unwrap();
+
+    let site = restarted(site, "").await;
+    assert_eq!(lists_hosts(site.channel(None), &kept).await, Code::Ok);
+    assert_eq!(lists_hosts(site.channel(None), &leaked).await, Code::Unauthenticated);
+    site.daemon.stop().await;
+}

@@ -17,7 +17,7 @@ const RESTARTS: &str = "WaitingForCleanup/CreateBossVolume/RebootHost";
 const CLEANING: &str = "WaitingForCleanup/HostCleanup";
 
 /// The report of a DPU that serves a tenant at a version which was made just now.
-fn serving(n: usize, number: u32) -> forge::DpuNetworkStatus {
+pub(super) fn serving(n: usize, number: u32) -> forge::DpuNetworkStatus {
     let version = format!("V{number}-T{}", Timestamp::now().micros());
     forge::DpuNetworkStatus {
         network_config_version: Some(version.clone()),
@@ -27,7 +27,7 @@ fn serving(n: usize, number: u32) -> forge::DpuNetworkStatus {
     }
 }
 
-async fn accept(site: &ManagedSite) -> Result<(), tonic::Status> {
+pub(super) async fn accept(site: &ManagedSite) -> Result<(), tonic::Status> {
     site.operators.accept_dpu(Request::new(site::AcceptDpuRequest { dpu: "host-1-dpu0".into() })).await.map(drop)
 }
 
@@ -37,14 +37,27 @@ async fn quarantine(site: &ManagedSite) {
 }
 
 /// The site after its own database was restored, and resumed by force.
-async fn restored_and_forced(site: ManagedSite) -> ManagedSite {
+pub(super) async fn restored_and_forced(site: ManagedSite) -> ManagedSite {
+    let site = restored(site).await;
+    resume(&site, true).await;
+    site
+}
+
+pub(super) async fn resume(site: &ManagedSite, force: bool) -> site::ResumeSiteResponse {
+    site.operators
+        .resume_site(Request::new(site::ResumeSiteRequest { force, dry_run: false }))
+        .await
+        .unwrap()
+        .into_inner()
+}
+
+pub(super) async fn restored(site: ManagedSite) -> ManagedSite {
     site.store.close().await;
     ::store::note_restored(&Config { database: site.database.url.clone(), ..Config::default() }, "ada", "")
         .await
         .unwrap();
     let site = site.reopen().await;
     site.store.load_pause().await.unwrap();
-    site.operators.resume_site(Request::new(site::ResumeSiteRequest { force: true, dry_run: false })).await.unwrap();
     site
 }
 
@@ -127,7 +140,7 @@ async fn a_forced_resume_holds_silent_hosts_and_a_lost_tenants_host_is_wiped() {
 }
 
 #[tokio::test]
-async fn a_restore_repeats_no_reinstallation_and_counts_a_repeated_hand_over() {
+async fn a_restore_repeats_no_reinstallation_and_no_hand_over_unasked() {
     let site = ManagedSite::start(2, "Ready").await;
     super::rent(&site, 1).await;
     site.request("custom_ipxe", &[]).await.unwrap();
@@ -140,7 +153,13 @@ async fn a_restore_repeats_no_reinstallation_and_counts_a_repeated_hand_over() {
         settle(&site, n).await;
     }
     assert_eq!([1, 2].map(|n| site.bmc(n).resets().len()), [1, 0]);
-    assert_eq!((hold(&site, 1).await, hold(&site, 2).await.as_deref()), (None, Some("budget: redfish.force_restart")));
+    assert_eq!(
+        (hold(&site, 1).await, hold(&site, 2).await.as_deref()),
+        (None, Some("database: redfish.force_restart"))
+    );
+    pass(&site, 2, "database").await.unwrap();
+    super::reach(&site, 2, "Assigned/Ready", settings).await;
+    assert_eq!(site.bmc(2).resets().len(), 1);
 }
 
 #[tokio::test]
@@ -265,6 +284,8 @@ async fn an_older_copy_repeats_no_reinstallation_and_holds_silent_hosts() {
     std::fs::write(site.store.file().unwrap().with_added_extension("progress"), ahead).unwrap();
     assert!(site.store.notice_old_copy().await.unwrap());
     site.store.load_pause().await.unwrap();
+    assert!(!resume(&site, false).await.resumed);
+    resume(&site, true).await;
     site.acknowledge_all(1).await;
     for n in [1, 2] {
         settle(&site, n).await;
@@ -286,7 +307,7 @@ async fn a_host_without_dpus_is_not_wiped_after_a_restore_until_an_operator_has_
 }
 
 #[tokio::test]
-async fn the_address_of_a_lost_instance_goes_to_nobody_while_its_dpu_is_fenced() {
+async fn the_address_of_a_lost_instance_goes_to_nobody_until_its_dpu_has_confirmed_its_end() {
     let site = ManagedSite::start(3, "Ready").await;
     let vpc = site.create_vpc().await;
     let served =
@@ -295,12 +316,14 @@ async fn the_address_of_a_lost_instance_goes_to_nobody_while_its_dpu_is_fenced()
     let address = async |n| site.record(n).await.instance.unwrap().interfaces[0].address.to_string();
 
     let named = forge::InstanceInterfaceConfig { ip_address: Some("10.20.0.2".into()), ..interface(&vpc.prefixes[0]) };
-    let refusal = site.allocate(allocation(2, vec![named])).await.unwrap_err();
+    let refusal = site.allocate(allocation(2, vec![named.clone()])).await.unwrap_err();
     assert!(refusal.message().contains("10.20.0.2 is held already"), "{refusal}");
     site.create_instance(2, &vpc).await;
-    assert_eq!(address(2).await, "10.20.0.3");
+    assert_eq!(address(2).await, "10.20.0.254");
 
     accept(&site).await.unwrap();
+    site.allocate(allocation(3, vec![named])).await.unwrap_err();
+    site.acknowledge_all(1).await;
     site.create_instance(3, &vpc).await;
     assert_eq!(address(3).await, "10.20.0.2");
 }

@@ -4,6 +4,7 @@ mod budget;
 mod database;
 mod periodic_work;
 mod purposes;
+mod recovery;
 mod released_packs;
 mod retirement;
 mod returning;

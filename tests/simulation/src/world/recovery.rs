@@ -10,8 +10,6 @@ pub(crate) struct Recovery {
     pub(crate) replacements: u32,
     /// The DPUs whose configuration is from a lost database. Each stays here until it runs one from the present database.
     pub(crate) inherited_dpus: BTreeSet<usize>,
-    /// The instances that were allocated while one of those DPUs was silent or accepted, each with that DPU.
-    pub(crate) blind_allocations: BTreeSet<(String, usize)>,
     /// The hosts of which an operator has accepted a fenced DPU, until they are next free and wiped.
     pub(crate) accepted_hosts: BTreeSet<usize>,
     /// The hosts whose instance a backup had from before its hand-over, until they are next free and wiped.

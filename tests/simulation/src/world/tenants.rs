@@ -32,7 +32,7 @@ pub(crate) struct Server {
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct AcceptedRestart {
     pub(crate) boots: u32,
-    /// How often the database had gone back. A restore drops open restarts (docs/backup.md).
+    /// How often the database had gone back. A restore drops open restarts (docs/recovery.md).
     pub(crate) replacements: u32,
     /// The server's time of creation was in the future.
     pub(crate) is_before_creation: bool,

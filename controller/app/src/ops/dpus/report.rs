@@ -1,12 +1,12 @@
 //! Stores what a DPU reports: the versions that it runs, and its health.
 
 use fleet::{
-    AppliedReport, ApplyMode, HostRecord, Instance, Observation, UpdateStage,
+    AppliedReport, ApplyMode, Dpu, HELD_SOURCE, HeldVersions, HostRecord, Instance, Observation, UpdateStage,
     network::{runs_instance, runs_its_part},
 };
-use proto::health;
+use proto::{forge::DpuHoldings, health};
 use store::{StoreError, Tx};
-use types::HealthReport;
+use types::{HealthReport, Timestamp};
 
 use crate::{
     facts::AGENT_SOURCE,
@@ -16,7 +16,10 @@ use crate::{
         error::OpError,
         hosts::health_report::{LongTexts, parse_report},
         instances::services::drop_ended_services,
-        restore::fencing::{RunningVersions, fence},
+        restore::{
+            fencing::{RunningVersions, fence, unfence},
+            holdings::{ReportedUse, differs_only_by_rollouts},
+        },
     },
 };
 
@@ -31,20 +34,38 @@ impl Operations {
         observation: Observation,
         health: health::HealthReport,
     ) -> Result<(), OpError> {
+        self.report_dpu_status_with_holdings(caller, observation, health, None).await
+    }
+
+    /// Stores a DPU's report, with what its agent adds while the site refuses to configure the DPU.
+    pub async fn report_dpu_status_with_holdings(
+        &self,
+        caller: &Caller,
+        observation: Observation,
+        health: health::HealthReport,
+        holdings: Option<DpuHoldings>,
+    ) -> Result<(), OpError> {
         caller.require(Permission::RunDpuAgent)?;
         caller.authorize_for(&observation.dpu)?;
         let now = observation.observed_at;
         let (cache, runs) = (self.store.cached().await?, RunningVersions::of_report(&observation));
+        let reported_use = ReportedUse { seen: &observation, holdings: holdings.as_ref() };
         let record = cache.host_of_dpu(&observation.dpu);
         let Some((record, dpu)) = record.as_ref().and_then(|record| Some((record, record.dpu(&observation.dpu)?)))
         else {
-            return Err(self.unknown_dpu(&observation.dpu, runs).await);
+            let refusal = self.unknown_dpu(&observation.dpu, runs).await;
+            if matches!(refusal, OpError::FailedPrecondition(_)) {
+                Box::pin(reported_use.note_unknown(&self.store)).await?;
+            }
+            return Err(refusal);
         };
         let stored = record.health.get(&dpu.id).into_iter().flatten().map(|entry| &entry.report);
         let former = stored.into_iter().find(|former| former.source == AGENT_SOURCE);
         let mut report = parse_report("dpu_health", health, AGENT_SOURCE.to_owned(), former, now, LongTexts::Truncate)?;
         report.observed_at = Some(now);
-        let held = runs.never_assigned(&self.store, dpu, record, now);
+        let held = runs.never_assigned(&self.store, dpu, record, now).or_else(|| fence_without_alert(record, dpu));
+        let is_fenced = held.is_some() || record.numbers_of(&dpu.id).held.is_some();
+        reported_use.note(&self.store, record, dpu, is_fenced).await?;
         let same = record.observations.get(&dpu.id).is_some_and(|last| observation.repeats(last));
         if held.is_none() && same && former.is_some_and(|former| repeats(&report, former)) {
             cache.reported(dpu.id.as_str(), now);
@@ -57,7 +78,7 @@ impl Operations {
             return Err(self.unknown_dpu(&dpu.id, runs).await);
         }
         if let Some(held) = held {
-            fence(&mut tx, dpu, &held, record, &self.queries).await?;
+            Box::pin(self.handle_dpu_ahead(&mut tx, dpu, &held, record)).await?;
         }
         note_answer(&mut tx, record, &observation).await?;
         tx.put_observation(&observation).await?;
@@ -68,6 +89,34 @@ impl Operations {
         }
         tx.commit().await
     }
+
+    /// Fences a DPU that is ahead of the database. One that differs only by rollouts needs no decision of its own: it waits
+    /// for the end of the pause without an alert, and gets the site's configuration from then on.
+    async fn handle_dpu_ahead(
+        &self,
+        tx: &mut Tx,
+        dpu: &Dpu,
+        held: &HeldVersions,
+        record: &HostRecord,
+    ) -> Result<(), StoreError> {
+        if !differs_only_by_rollouts(&self.store, &dpu.id) {
+            return fence(tx, dpu, held, record, &self.queries).await;
+        }
+        if self.store.paused_since().is_none() {
+            tracing::info!(dpu = %dpu.name, "a DPU differs from the backup only by rollouts, and is configured again");
+            return unfence(tx, &self.store, dpu, held, Timestamp::now()).await;
+        }
+        tx.hold(&dpu.id, held).await?;
+        tx.remove_health_report(&dpu.id, HELD_SOURCE).await?;
+        Ok(())
+    }
+}
+
+/// Returns the fence of a DPU that has no alert for it. Each report has to show again that the DPU needs none.
+fn fence_without_alert(record: &HostRecord, dpu: &Dpu) -> Option<HeldVersions> {
+    let held = record.numbers_of(&dpu.id).held?;
+    let has_alert = record.health.get(&dpu.id).into_iter().flatten().any(|entry| entry.report.source == HELD_SOURCE);
+    if has_alert { None } else { Some(held) }
 }
 
 /// Whether a report says the same as the one before it.

@@ -19,7 +19,8 @@ use super::finding_repair::repair_finding;
 use crate::{
     bmc_identity,
     interlocks::{
-        Circumstances, Held, Hold, Intent, Interlock, OperatorPass, Retirement, Tenancy, check, is_handed_over,
+        Circumstances, Held, Hold, Intent, Interlock, OperatorPass, Retirement, check, is_handed_over, lost_hand_over,
+        unknown_tenant_risk,
     },
     ops::{
         caller::{Caller, Permission},
@@ -91,6 +92,16 @@ impl Operations {
         }
         match interlock {
             Interlock::Tenant | Interlock::Budget => give_pass(&mut tx, caller, &record, action, now).await?,
+            Interlock::Database
+                if lost_hand_over::is_open(&record)
+                    && unknown_tenant_risk(&record, self.store.undeclared_since()).is_none() =>
+            {
+                // The new version also tells the budget that this hand-over is not from before the restore.
+                let on_admin_network = lost_hand_over::was_on_admin_network(&record);
+                let version = host.desired_network_version;
+                tx.set_host_network(&host.id, version, on_admin_network, host.quarantine.as_ref(), now).await?;
+                tx.remove_finding(&host.id, FindingId::LOST_HAND_OVER).await?;
+            }
             Interlock::Database => {
                 if let Some(dpu) = record.fenced_dpu() {
                     return Err(refused(&format!("has a fenced DPU: `sitectl dpu accept {}` lets it go on", dpu.name)));
@@ -122,10 +133,10 @@ impl Operations {
         let host = crate::ops::names::stored_host(&mut tx, host).await?;
         let record = tx.host_record(&host.id).await?;
         let refused = |why: &str| Err(OpError::FailedPrecondition(format!("{} {why}", host.name)));
-        let Some(tenancy) = Tenancy::for_host(&record)? else {
+        let rules = self.queries.rules().of(&record);
+        let Some(tenancy) = lost_hand_over::tenancy_to_return_to(&record, &rules)? else {
             return refused("has no tenant who has used it");
         };
-        let rules = self.queries.rules().of(&record);
         let state = tenancy.return_state(&rules);
         if state == record.life.state {
             return refused(&format!("is in {state} already"));

@@ -34,13 +34,13 @@ impl Operations {
         }
         let mut tx = self.begin_even_if_paused(caller).await?;
         let host = crate::ops::names::stored_host(&mut tx, &request.host).await?;
+        let record = tx.host_record(&host.id).await?;
         if let Some(plan) = plan {
-            check_plan(plan, &tx.host_record(&host.id).await?)?;
+            check_plan(plan, &record)?;
         }
         if request.withdraw {
             tx.remove_request(&host.id, wanted.kind).await?;
         } else {
-            let record = tx.host_record(&host.id).await?;
             let mut asked = Request { kind: wanted.kind, at: Timestamp::now(), author: caller.name(), arguments };
             if let Some(why) = refusal(&self.queries, &record, &asked) {
                 return Err(OpError::FailedPrecondition(format!("{} {why}", host.name)));
@@ -57,6 +57,7 @@ impl Operations {
             }
             tx.put_request(&host.id, &asked).await?;
         }
+        crate::network::renew_for_site_image(&mut tx, &record, Timestamp::now()).await?;
         if plan.is_some_and(|plan| plan.dry_run) {
             return Ok(());
         }

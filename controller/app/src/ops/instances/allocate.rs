@@ -27,7 +27,7 @@ use crate::{
         error::OpError,
         fields::{check_metadata, instance_id, machine_id, short_text},
         networks::limits::check_size,
-        restore::fencing::fenced_addresses,
+        restore::holdings::check_uncontested,
         tenant_name::TenantName,
     },
     rule_packs::{Availability, Blocker},
@@ -247,8 +247,8 @@ impl Operations {
         let mut vpcs = tx.vpcs_of_prefixes(&requested_prefixes(&network)).await?;
         vpcs.retain(|vpc| caller.sees(&vpc.tenant));
         let interfaces = self.admitted_interfaces(&network, &vpcs, &tenant, &record, &[])?;
-        let in_use = &fenced_addresses(&self.store);
-        let wanted = Wanted { interfaces: &interfaces, present: &[], spared: &spared, in_use };
+        check_uncontested(tx, &vpcs, &[]).await?;
+        let wanted = Wanted { interfaces: &interfaces, present: &[], spared: &spared };
         let interfaces = allocate_sparing(tx, site, &vpcs, id, wanted, now).await.map_err(OpError::from)?;
         let mut instance = Instance {
             id,

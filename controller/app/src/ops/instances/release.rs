@@ -35,7 +35,6 @@ impl Operations {
             check_description("issue.details", &issue.details)?;
         }
         let now = Timestamp::now();
-        let cache = self.store.cached().await?;
         let mut tx = self.begin_even_if_paused(caller).await?;
         let mut instance = known_instance(&mut tx, caller, id).await?;
         let record = tx.host_record(&instance.host).await?;
@@ -46,9 +45,8 @@ impl Operations {
             }
             instance.deletion_requested_at = Some(now);
             tx.store_instance(&instance, instance.config_version, instance.desired_instance_version).await?;
-            // A security group now lets the discovery image through, which changes what the DPUs have to run.
-            let has_group = !cache.networks().of(&instance).1.is_empty();
-            if has_group {
+            // The DPUs now let the discovery image through, which can change what they have to run.
+            if crate::network::shuts_out_site_image(&mut tx, &instance).await? {
                 let Host { id, desired_network_version, use_admin_network, quarantine, .. } = &record.host;
                 tx.set_host_network(id, *desired_network_version, *use_admin_network, quarantine.as_ref(), now).await?;
             }

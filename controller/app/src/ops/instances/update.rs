@@ -25,7 +25,7 @@ use crate::{
         error::OpError,
         fields::{check_metadata, instance_id, optional_version},
         networks::limits::check_size,
-        restore::fencing::fenced_addresses,
+        restore::holdings::check_uncontested,
         tenant_name::TenantName,
     },
 };
@@ -78,8 +78,8 @@ impl Operations {
             let record = tx.host_record(&instance.host).await?;
             let present = instance.interfaces_by_age();
             let wanted = self.admitted_interfaces(network, &vpcs, &tenant, &record, &present)?;
-            let in_use = &fenced_addresses(&self.store);
-            let wanted = Wanted { interfaces: &wanted, present: &present, spared: &[], in_use };
+            check_uncontested(&mut tx, &vpcs, &present).await?;
+            let wanted = Wanted { interfaces: &wanted, present: &present, spared: &[] };
             let interfaces = allocate_sparing(&mut tx, site, &vpcs, id, wanted, now).await.map_err(OpError::from)?;
             let differs = interfaces != instance.target_interfaces();
             replaces_update = differs && instance.network_update.is_some();

@@ -1,8 +1,6 @@
 //! Fences DPUs that run a version that this site never assigned. It is from another database, perhaps for a tenant that
 //! this one does not know, so the DPU gets no configuration until an operator accepts that with `sitectl dpu accept`.
 
-use std::net::IpAddr;
-
 use fleet::{AppliedReport, ApplyMode, Dpu, FindingId, HELD_SOURCE, HeldVersions, HostRecord, InstanceId, Observation};
 use proto::{ConfigVersion, MachineId};
 use rules::Purpose;
@@ -86,12 +84,21 @@ pub(in crate::ops) fn is_quarantine_for_fenced(record: &HostRecord) -> bool {
     record.host.quarantine.is_some() && record.finding(&record.host.id, FindingId::FENCED_QUARANTINE).is_some()
 }
 
-/// The addresses that fenced DPUs give their hosts. The database may have them as free.
-pub(in crate::ops) fn fenced_addresses(store: &Store) -> Vec<IpAddr> {
-    let hosts = store.cached_now().map(|site| site.hosts_with_fenced_dpus()).unwrap_or_default();
-    let reports = hosts.iter().flat_map(|record| record.observations.values());
-    let addresses = reports.flat_map(|seen| &seen.details.interfaces).flat_map(|interface| &interface.addresses);
-    addresses.filter_map(|address| address.split('/').next()?.parse().ok()).collect()
+/// Ends the fencing of a DPU. Its host gets a network version above the one that the DPU runs.
+pub(in crate::ops) async fn unfence(
+    tx: &mut Tx,
+    store: &Store,
+    dpu: &Dpu,
+    held: &HeldVersions,
+    now: Timestamp,
+) -> Result<(), StoreError> {
+    if let Some(past) = held.observed_network_version {
+        tx.move_host_network_past(&dpu.host, past, now).await?;
+    }
+    store.accept_lost(&dpu.id);
+    tx.release_hold(&dpu.id).await?;
+    tx.remove_health_report(&dpu.id, HELD_SOURCE).await?;
+    Ok(())
 }
 
 /// The error that a fenced DPU gets.

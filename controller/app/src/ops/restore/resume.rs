@@ -1,15 +1,16 @@
 //! Ends the pause after a restore, once all DPUs have confirmed what the restored database says.
 
-use fleet::{DatabaseTrust, Dpu, HostRecord, network::unconverged};
+use fleet::{DatabaseTrust, Dpu};
 use proto::{MachineId, site};
 use types::Timestamp;
 
+use super::{fencing::unfence, holdings::differs_only_by_rollouts, survey::SILENT};
 use crate::{
-    interlocks::has_reported_since,
+    interlocks::lost_hand_over,
     inventory::give_missing_addresses,
     ops::{
         caller::{Caller, Permission},
-        context::Operations,
+        context::{Change, Operations},
         error::OpError,
     },
 };
@@ -40,33 +41,24 @@ impl Operations {
             .paused_since()
             .ok_or_else(|| OpError::FailedPrecondition("the site is not paused".to_owned()))?;
         let site = self.store.cached().await?;
-        let unknown_dpus = self.store.unknown_dpus().into_iter().filter(|dpu| site.host_of_dpu(dpu).is_none());
-        let unknown_dpu = |dpu| site::UnconfirmedDpu {
-            dpu: format!("{dpu}"),
-            why: "is not in the backup: add its host".to_owned(),
-            ..Default::default()
-        };
-        let (mut unconfirmed, mut confirmed): (Vec<_>, _) = (unknown_dpus.map(unknown_dpu).collect(), 0);
-        let mut silent_hosts = Vec::new();
-        for host in site.host_ids() {
-            tokio::task::consume_budget().await;
-            let Some(record) = site.current(&host) else { continue };
-            if !has_reported_since(&record, since) {
-                silent_hosts.push(host);
-            }
-            for dpu in &record.dpus {
-                let (name, host) = (dpu.name.clone(), record.host.name.clone());
-                match why_unconfirmed(&record, dpu, since) {
-                    Some(why) => unconfirmed.push(site::UnconfirmedDpu { dpu: name, host, why: why.to_owned() }),
-                    None => confirmed += 1,
-                }
-            }
-        }
+        let mut survey = self.survey_restore(&site, since).await;
+        survey.cuts.sort();
+        survey.cuts.truncate(MAX_LISTED_DPUS);
+        survey.next_steps.truncate(MAX_LISTED_DPUS);
+        let mut unconfirmed = survey.unconfirmed;
         let all = unconfirmed.len();
         let resumed = !request.dry_run && (all == 0 || request.force);
         if resumed {
-            self.doubt(caller, &silent_hosts, since).await?;
-            let what = format!("resumed the restored site; {all} DPUs had not confirmed it");
+            self.doubt(caller, &survey.silent_hosts, since).await?;
+            self.hold_lost_hand_overs(caller, &survey.lost_hand_overs).await?;
+            for some in survey.unconfirmed_ids.chunks(DOUBTS_PER_COMMIT) {
+                self.store.suspect_holdings(some).await?;
+            }
+            self.unfence_all(caller, &survey.rollout_dpus).await?;
+            let what = format!(
+                "resumed the restored site; {all} DPUs had not confirmed it, and {} differed only by rollouts",
+                survey.rollout_dpus.len()
+            );
             self.store.resume(caller.author(), what).await?;
             if let Some(network) = &self.rollouts.network() {
                 give_missing_addresses(&self.store, network, Timestamp::now()).await?;
@@ -78,41 +70,61 @@ impl Operations {
         Ok(site::ResumeSiteResponse {
             restored_at: since.to_string(),
             resumed,
-            confirmed_dpus: confirmed,
+            confirmed_dpus: survey.confirmed_dpus,
+            rollout_dpus: u32::try_from(survey.rollout_dpus.len()).unwrap_or(u32::MAX),
+            cuts: survey.cuts,
+            next_steps: survey.next_steps,
             unconfirmed_dpus: u32::try_from(all).unwrap_or(u32::MAX),
             unconfirmed,
         })
     }
 
+    /// Gives the site's configuration to DPUs that differ from it only by rollouts.
+    async fn unfence_all(&self, caller: &Caller, dpus: &[Dpu]) -> Result<(), OpError> {
+        for some in dpus.chunks(DOUBTS_PER_COMMIT) {
+            let mut tx = self.begin_step(caller).await?;
+            for dpu in some {
+                if let Some(held) = tx.held(&dpu.id).await?
+                    && differs_only_by_rollouts(&self.store, &dpu.id)
+                {
+                    unfence(&mut tx, &self.store, dpu, &held, Timestamp::now()).await?;
+                }
+            }
+            tx.commit().await?;
+        }
+        Ok(())
+    }
+
+    async fn hold_lost_hand_overs(&self, caller: &Caller, hosts: &[MachineId]) -> Result<(), OpError> {
+        for some in hosts.chunks(DOUBTS_PER_COMMIT) {
+            let mut tx = self.begin_step(caller).await?;
+            for host in some {
+                let record = tx.host_record(host).await?;
+                if !lost_hand_over::is_open(&record) {
+                    tx.put_finding(host, &lost_hand_over::finding(&record, Timestamp::now())).await?;
+                }
+            }
+            tx.commit().await?;
+        }
+        Ok(())
+    }
+
+    /// Begins a change without an audit event, because the resume has one for all its steps.
+    async fn begin_step(&self, caller: &Caller) -> Result<Change<'_>, OpError> {
+        let mut tx = self.begin_even_if_paused(caller).await?;
+        tx.set_author(None);
+        Ok(tx)
+    }
+
     /// Has the interlock `database` hold hosts until their primary DPUs have reported, or an operator lets them pass.
     async fn doubt(&self, caller: &Caller, hosts: &[MachineId], restored_at: Timestamp) -> Result<(), OpError> {
         for some in hosts.chunks(DOUBTS_PER_COMMIT) {
-            let mut tx = self.begin_even_if_paused(caller).await?;
-            // The resume has its own audit event.
-            tx.set_author(None);
+            let mut tx = self.begin_step(caller).await?;
             for host in some {
                 tx.put_unless_unreadable(host, &DatabaseTrust::FINDING, &DatabaseTrust::InDoubt, restored_at).await?;
             }
             tx.commit().await?;
         }
         Ok(())
-    }
-}
-
-const SILENT: &str = "has not reported since the restore";
-
-/// Why a DPU may use addresses, or serve a tenant, that the site does not know of.
-fn why_unconfirmed(record: &HostRecord, dpu: &Dpu, restored_at: Timestamp) -> Option<&'static str> {
-    let seen = record.observations.get(&dpu.id).filter(|seen| seen.observed_at > restored_at);
-    let instance = record.instance.as_ref();
-    let other_instance = seen.and_then(|seen| seen.instance).is_some_and(|id| instance.is_none_or(|own| own.id != id));
-    match (record.numbers_of(&dpu.id).held, seen) {
-        (Some(_), _) if other_instance => Some("serves an instance that is not in the backup"),
-        (Some(_), _) => Some("runs a newer version than the backup has"),
-        (None, None) => Some(SILENT),
-        // It was added during the pause, and can be configured only after it.
-        (None, Some(_)) if record.numbers_of(&dpu.id).loopback.is_none() => None,
-        (None, Some(_)) => (unconverged(record, dpu).is_some() || other_instance)
-            .then_some("does not run the site's configuration yet"),
     }
 }

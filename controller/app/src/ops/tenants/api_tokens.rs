@@ -1,4 +1,4 @@
-//! Creates, lists and revokes API tokens.
+//! Creates, lists, confirms and revokes API tokens.
 
 use std::time::Duration;
 
@@ -82,6 +82,44 @@ impl Operations {
     pub async fn api_tokens(&self, caller: &Caller) -> Result<Vec<ApiToken>, OpError> {
         caller.require(Permission::Read)?;
         Ok(self.store.cached().await?.api_tokens.all())
+    }
+
+    /// True if a token is from an older copy of the database, and no operator has confirmed it.
+    #[must_use]
+    pub fn is_token_suspended(&self, token: &ApiToken) -> bool {
+        self.store.is_token_suspended(token)
+    }
+
+    /// Lets suspended tokens work again, and returns their names. The API admits only callers with a certificate to this.
+    pub async fn confirm_api_tokens(
+        &self,
+        caller: &Caller,
+        request: &site::ConfirmApiTokensRequest,
+    ) -> Result<Vec<String>, OpError> {
+        caller.require(Permission::Operate)?;
+        if request.all != request.names.is_empty() {
+            return Err(invalid("names", "give either the names of tokens or `all`"));
+        }
+        let mut tx = self.begin_even_if_paused(caller).await?;
+        let mut tokens = tx.api_tokens().await?;
+        // No error repeats a name: it could be a secret.
+        if !request.names.iter().all(|name| tokens.iter().any(|token| token.name == *name)) {
+            return Err(OpError::NotFound("one of the names is no token's; see `sitectl token list`".to_owned()));
+        }
+        tokens.retain(|token| self.is_token_suspended(token) && (request.all || request.names.contains(&token.name)));
+        if tokens.is_empty() {
+            return Ok(Vec::new());
+        }
+        for token in &tokens {
+            tx.confirm_api_token(token).await?;
+        }
+        let names = Vec::from_iter(tokens.iter().map(|token| token.name.clone()));
+        tx.describe(format!("confirmed API token {}", names.join(", ")));
+        tx.commit().await?;
+        for token in &tokens {
+            self.store.remember_confirmed_token(token);
+        }
+        Ok(names)
     }
 
     /// Revokes a token, and all that were created with it or with those. Returns their names, its own first.

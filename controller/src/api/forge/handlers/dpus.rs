@@ -32,9 +32,10 @@ pub(super) async fn record_dpu_network_status(
     service: &ForgeService,
     request: Request<forge::DpuNetworkStatus>,
 ) -> ForgeResult<()> {
-    let (caller, request) = service.split(request);
+    let (caller, mut request) = service.split(request);
+    let holdings = request.holdings.take();
     let (observation, health) = parse_status(&caller, request).map_err(forge_status)?;
-    respond(service.ops.report_dpu_status(&caller, observation, health).await)
+    respond(service.ops.report_dpu_status_with_holdings(&caller, observation, health, holdings).await)
 }
 
 pub(super) async fn get_all_managed_host_network_status(

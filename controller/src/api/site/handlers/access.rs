@@ -3,11 +3,11 @@
 use app::ops::{Page, Permission};
 use proto::site;
 use store::Author;
-use tonic::Request;
+use tonic::{Request, Status};
 
 use super::convert::{SiteResult, respond};
 use crate::{
-    access::Admission,
+    access::{Admission, Credentials},
     api::{
         call::{Callers as _, site_status},
         site::{api_tokens::token_to_proto, hosts::audit_events_to_proto, service::SiteService},
@@ -61,8 +61,20 @@ pub(super) async fn list_api_tokens(
     let (caller, request) = service.split(request);
     let page = Page::new("tokens", &request.page_token, request.page_size);
     let all = service.ops.api_tokens(&caller).await;
-    let page = all.and_then(|all| page.select(all.into_iter().map(token_to_proto), |token| token.name.clone()));
+    let listed = |token| site::ApiToken { suspended: service.ops.is_token_suspended(&token), ..token_to_proto(token) };
+    let page = all.and_then(|all| page.select(all.into_iter().map(listed), |token| token.name.clone()));
     respond(page.map(|(tokens, next_page_token)| site::ApiTokens { tokens, next_page_token }))
+}
+
+pub(super) async fn confirm_api_tokens(
+    service: &SiteService,
+    request: Request<site::ConfirmApiTokensRequest>,
+) -> SiteResult<site::ConfirmedApiTokens> {
+    if matches!(Admission::of(&request).credentials(), Some(Credentials::Token(_) | Credentials::SignIn(_))) {
+        return Err(Status::permission_denied("only an operator with a certificate confirms tokens: send no token"));
+    }
+    let (caller, request) = service.split(request);
+    respond(service.ops.confirm_api_tokens(&caller, &request).await.map(|names| site::ConfirmedApiTokens { names }))
 }
 
 pub(super) async fn revoke_api_token(

@@ -15,7 +15,7 @@ pub(crate) enum RecoveryEvent {
     BackUp,
     /// An operator runs `sitectl restore` with the last backup, which pauses the site.
     Restore,
-    /// Somebody copies the last backup's file over the database.
+    /// Somebody copies the last backup's file over the database. The controller notices that, and pauses the site.
     CopyBack,
     /// An operator runs `sitectl resume`.
     Resume {

@@ -73,15 +73,11 @@ impl Episode<'_> {
         let is_copied = self.rng.bool();
         self.push(if is_copied { RecoveryEvent::CopyBack } else { RecoveryEvent::Restore });
         self.events.push(Event::Wait(self.rng.u32(30..120)));
-        if !is_copied {
-            let force = self.rng.u32(..3) > 0;
-            self.push(RecoveryEvent::Resume { force });
-        }
+        let force = self.rng.u32(..3) > 0;
+        self.push(RecoveryEvent::Resume { force });
         self.life_goes_on();
         self.push(RecoveryEvent::Recover);
-        if !is_copied {
-            self.events.push(Event::Wait(90));
-            self.push(RecoveryEvent::Resume { force: false });
-        }
+        self.events.push(Event::Wait(90));
+        self.push(RecoveryEvent::Resume { force: false });
     }
 }

@@ -22,7 +22,7 @@ use crate::{
     },
 };
 
-/// After a restore, only a host's DPU knows of its tenant. docs/backup.md allows a minute for the DPUs' reports.
+/// After a restore, only a host's DPU knows of its tenant. docs/recovery.md allows a minute for the DPUs' reports.
 const REPORT_TIME: Duration = Duration::from_secs(60);
 
 pub(super) struct Recovery;
@@ -53,6 +53,9 @@ impl Topic for Recovery {
     fn unrest(&self, site: &Site) -> Option<String> {
         if site.controller.store.paused_since().is_some() {
             return Some("the site stays paused after a restore".to_owned());
+        }
+        if let Some(at) = runbook::held_hand_overs(site).first() {
+            return Some(format!("the hand-over of {} stays in doubt", site.hosts[*at].name));
         }
         let dpu = site.world.recovery.inherited_dpus.iter().find(|dpu| runbook::should_report(site, **dpu))?;
         Some(format!("{} still runs what a lost database gave it", site.dpus[*dpu].name))

@@ -1,4 +1,4 @@
-//! What an operator does after a restore, as docs/backup.md says.
+//! What an operator does after a restore, as docs/recovery.md says.
 
 use std::time::Duration;
 
@@ -32,7 +32,8 @@ pub(super) async fn look_after_site(site: &mut Site) -> Result<()> {
     }
     let now = site.clock.elapsed();
     let is_paused = site.controller.store.paused_since().is_some();
-    let has_work = is_paused || !site.world.recovery.inherited_dpus.is_empty();
+    let lost_hand_overs = held_hand_overs(site);
+    let has_work = is_paused || !lost_hand_overs.is_empty() || !site.world.recovery.inherited_dpus.is_empty();
     if !has_work || now < site.world.recovery.next_look {
         return Ok(());
     }
@@ -42,6 +43,16 @@ pub(super) async fn look_after_site(site: &mut Site) -> Result<()> {
         look_after_silent_dpu(site, dpu).await?;
     }
     if !is_paused {
+        for at in lost_hand_overs {
+            // The operator asks the tenant, or looks at the console.
+            if site.running_system(at).is_some()
+                || site.world.tenants.on_host(at).is_some_and(|server| server.is_stopped)
+            {
+                site.return_to_tenant(at).await?;
+            } else {
+                pass_database(site, at).await?;
+            }
+        }
         return Ok(());
     }
     // Without the word of a DPU, the operator resumes only after making sure that it is off.
@@ -56,6 +67,20 @@ async fn look_after_silent_dpu(site: &mut Site, dpu: usize) -> Result<()> {
         site.machines.with(&site.hosts[at].bmc, Machine::turn_on);
         return Ok(());
     }
+    pass_database(site, at).await
+}
+
+/// Returns the hosts that are held because a restore has lost whether their tenants have got them.
+pub(super) fn held_hand_overs(site: &Site) -> Vec<usize> {
+    let mut hosts = Vec::from_iter(site.holds.keys().copied());
+    hosts.retain(|at| {
+        let record = site.truth.host(&site.hosts[*at].id);
+        record.is_some_and(|record| record.life.outcome.reason.contains("the backup is from before its hand-over"))
+    });
+    hosts
+}
+
+async fn pass_database(site: &mut Site, at: usize) -> Result<()> {
     let Some((Interlock::Database, action)) = site.holds.get(&at).cloned() else { return Ok(()) };
     let host = site.hosts[at].name.clone();
     let what = format!("an operator has checked {host}, and lets it pass");

@@ -25,12 +25,9 @@ async fn end_holds(site: &mut Site) -> Result<()> {
     let mut has_returned = false;
     for at in Vec::from_iter(site.holds.keys().copied()) {
         let record = site.truth.host(&site.hosts[at].id);
-        if record.is_some_and(|record| record.life.outcome.reason.contains("interlock return")) {
-            if record.is_some_and(|record| {
-                site.setup.packs[0].rules.is_for(rules::Purpose::Decommissioning, &record.life.state)
-            }) {
-                site.world.rule_edits.half_decommissioned.insert(at);
-            }
+        // The holds of the interlock `database` have the runbook of a restore.
+        let is_of_rules = site.holds.get(&at).is_some_and(|(interlock, _)| *interlock != Interlock::Database);
+        if is_of_rules && record.is_some_and(|record| record.life.outcome.reason.contains("interlock return")) {
             site.return_to_tenant(at).await?;
             has_returned = true;
         }
@@ -53,7 +50,6 @@ async fn bring_back(site: &mut Site) -> Result<()> {
             }
             Some(record) if needs_new_start(site, at, record) => {
                 site.world.rule_edits.lost_hosts.insert(at);
-                site.world.rule_edits.half_decommissioned.remove(&at);
                 site.ask_for(at, "force_delete").await?;
             }
             Some(_) => {
@@ -78,6 +74,5 @@ fn needs_new_start(site: &Site, at: usize, record: &HostRecord) -> bool {
     let lacks_agent = site.dpus.iter().any(|dpu| dpu.host == at && dpu.is_plain);
     let was_reset =
         site.is_misled(at) && ["DpuDiscoveringState", "DPUInit"].iter().any(|group| state.starts_with(group));
-    let is_left_unwatched = record.instance.is_none() && site.world.rule_edits.half_decommissioned.contains(&at);
-    lacks_agent || was_reset || is_left_unwatched
+    lacks_agent || was_reset
 }

@@ -102,7 +102,7 @@ impl Topic for Tenants {
     }
 }
 
-/// A restore loses the changes since its backup, as docs/backup.md says. So everybody reads what the site has now, and
+/// A restore loses the changes since its backup, as docs/recovery.md says. So everybody reads what the site has now, and
 /// the operator repairs the faults whose reports may be lost.
 pub(super) async fn after_restore(site: &mut Site) -> Result<()> {
     site.world.tenants.last_look = Freshness::default();

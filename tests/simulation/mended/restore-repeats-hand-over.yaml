@@ -1,7 +1,4 @@
 title: A backup from before a hand-over has the site disconnect and restart the tenant who already runs there
-shows:
-  - {check: harm, says: ["is interrupted unasked", "after the database has gone back to before its hand-over"]}
-  - {check: harm, says: ["is cut off from its network", "after the database has gone back to before its hand-over"]}
 events:
   - tenants: {do: create_server, tenant: amber, name: web}
   - recovery: {do: back_up}
@@ -12,3 +9,4 @@ events:
   - wait: 90
   - recovery: {do: resume}
   - wait: 540
+  - rest

@@ -1,8 +1,4 @@
 title: A database that has lost data gives out addresses and AS numbers that a silent or fenced DPU still uses
-shows:
-  - {check: isolation, says: ["two DPUs share the AS number", "one of which runs what a lost database gave it"]}
-  - {check: isolation, says: ["two DPUs share the loopback address", "one of which runs what a lost database gave it"]}
-  - {check: isolation, says: ["share the address", "given again while its DPU was silent or accepted"]}
 events:
   - tenants: {do: create_vpc, tenant: amber, name: routed, routed: true}
   - tenants: {do: create_server, tenant: amber, name: web, vpc: routed}

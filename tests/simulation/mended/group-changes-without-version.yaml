@@ -1,6 +1,4 @@
 title: An approved update changes a server's security group on its DPU without a new version, so no DPU has to confirm that
-shows:
-  - {check: applied, says: ["opens or closes for the site's services without a new version"]}
 events:
   - tenants:
       do: put_group

@@ -1,0 +1,78 @@
+//! Lists the addresses and numbers that this DPU uses, for a controller whose database may have lost them.
+
+use std::path::Path;
+
+use proto::forge::{DpuHoldings, ManagedHostNetworkConfigResponse};
+
+use super::intent::IntentFile;
+
+/// Returns what the stored configurations use, or `None` if the DPU has none. The lists can repeat an entry.
+pub(crate) fn holdings(state_dir: &Path) -> Option<DpuHoldings> {
+    let last = IntentFile::new(state_dir).last_config()?;
+    let mut holdings = DpuHoldings { unchanged_since: last.unchanged_since, ..DpuHoldings::default() };
+    // If NVUE has refused the last configuration, an earlier one still runs.
+    if let Some(running) = IntentFile::of_running(state_dir).last_config() {
+        add(&mut holdings, &running.config);
+    }
+    add(&mut holdings, &last.config);
+    Some(holdings)
+}
+
+fn add(holdings: &mut DpuHoldings, config: &ManagedHostNetworkConfigResponse) {
+    holdings.asn = config.asn;
+    if let Some(tenant) = config.instance.as_ref().and_then(|instance| instance.config.as_ref()?.tenant.as_ref()) {
+        holdings.tenant.clone_from(&tenant.tenant_organization_id);
+    }
+    let mut add_address = |address: Option<&String>| {
+        if let Some(address) = address
+            && !address.is_empty()
+        {
+            holdings.addresses.push(address.clone());
+        }
+    };
+    add_address(config.managed_host_config.as_ref().map(|managed| &managed.loopback_ip));
+    add_address(config.admin_interface.as_ref().map(|admin| &admin.ip));
+    add_address(
+        config.traffic_intercept_config.as_ref().and_then(|intercept| intercept.additional_overlay_vtep_ip.as_ref()),
+    );
+    for interface in &config.tenant_interfaces {
+        add_address(Some(&interface.ip));
+        add_address(interface.ipv6_interface_config.as_ref().map(|ipv6| &ipv6.ip));
+        add_address(interface.tenant_vrf_loopback_ip.as_ref());
+        holdings.vnis.extend_from_slice(&[interface.vni, interface.vpc_vni]);
+        holdings.prefixes.extend_from_slice(&interface.vpc_prefixes);
+        holdings.peer_vnis.extend_from_slice(&interface.vpc_peer_vnis);
+        holdings.peer_prefixes.extend_from_slice(&interface.vpc_peer_prefixes);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use proto::{common::InstanceId, forge::ManagedHostNetworkConfig};
+
+    use super::{super::intent::Intent, *};
+
+    #[test]
+    fn a_tenant_or_a_quarantine_that_has_come_and_gone_still_shows() {
+        let directory = tempfile::tempdir().unwrap();
+        assert_eq!(holdings(directory.path()), None);
+        let free = ManagedHostNetworkConfigResponse::default();
+        let rolled_out = ManagedHostNetworkConfigResponse { asn: 7, ..free.clone() };
+        let rented = ManagedHostNetworkConfigResponse { instance_id: Some(InstanceId::default()), ..free.clone() };
+        let blocked = ManagedHostNetworkConfig { quarantine_state: Some(Default::default()), ..Default::default() };
+        let quarantined = ManagedHostNetworkConfigResponse { managed_host_config: Some(blocked), ..free.clone() };
+        for (version, config, unchanged_since) in [
+            ("V1", &free, "V1"),
+            ("V2", &rolled_out, "V1"),
+            ("V3", &rented, "V3"),
+            ("V4", &free, "V4"),
+            ("V5", &rolled_out, "V4"),
+            ("V6", &quarantined, "V6"),
+        ] {
+            let config =
+                ManagedHostNetworkConfigResponse { managed_host_config_version: version.into(), ..config.clone() };
+            IntentFile::new(directory.path()).write(&Intent::config(Box::new(config))).unwrap();
+            assert_eq!(holdings(directory.path()).unwrap().unchanged_since, unchanged_since, "{version}");
+        }
+    }
+}

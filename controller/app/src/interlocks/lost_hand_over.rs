@@ -1,0 +1,68 @@
+//! Holds a host of which a restore has lost whether its tenant has got it. This is part of the interlock `database`.
+//!
+//! **Invariant.** A hand-over that may have happened is neither repeated nor taken for done without an operator's word.
+//!
+//! **The failure that this prevents.** A backup has an instance on its way to its tenant, who has used it since. The
+//! rules would switch the host's network and restart it again. No DPU can tell, because the restart changes no version.
+//!
+//! **Steps.**
+//!
+//! 1. The host gets a finding: from `sitectl resume` if the backup has it on its tenant's network, and from
+//!    `sitectl dpu accept` if only its DPUs do. It stays on that network.
+//! 2. While it has the finding, nothing that changes a machine is done.
+//! 3. `sitectl interlock return` says that the tenant has the host, and a release of the instance assumes so.
+//!    `sitectl interlock pass` has the rules go on from where the backup was.
+
+use fleet::{Finding, FindingId, HostRecord, UnreadableFinding};
+use rules::{Purpose, RuleSet};
+use types::Timestamp;
+
+use super::tenancy::{Tenancy, unreleased_instance};
+
+/// True if the host has the finding.
+pub(crate) fn is_open(record: &HostRecord) -> bool {
+    record.instance.is_some() && record.finding(&record.host.id, FindingId::LOST_HAND_OVER).is_some()
+}
+
+/// True if the host has the finding, and the release of its instance has made the question pointless.
+pub(crate) fn is_released(record: &HostRecord) -> bool {
+    is_open(record) && unreleased_instance(record).is_none()
+}
+
+/// Returns the finding for a host whose record is still as the backup has it.
+pub(crate) fn finding(record: &HostRecord, now: Timestamp) -> Finding {
+    Finding::new(FindingId::LOST_HAND_OVER, record.host.use_admin_network, now)
+}
+
+/// True if the finding says that the backup had the host on the admin network.
+pub(crate) fn was_on_admin_network(record: &HostRecord) -> bool {
+    record.finding(&record.host.id, FindingId::LOST_HAND_OVER).is_some_and(|finding| finding.value == true)
+}
+
+/// True if a restored database has the host on its tenant's network, but not yet in use.
+pub(crate) fn is_shown_by_backup(record: &HostRecord, rules: &RuleSet) -> bool {
+    unreleased_instance(record).is_some()
+        && !record.host.use_admin_network
+        && !Tenancy::may_exist(record)
+        && !rules.is_for(Purpose::InUse, &record.life.state)
+}
+
+/// True if the host's DPUs serve an instance that the database has yet to give its network.
+pub(crate) fn is_shown_by_dpus(record: &HostRecord) -> bool {
+    unreleased_instance(record).is_some() && record.host.use_admin_network && serves_own_instance(record)
+}
+
+/// True if the host's DPUs serve the instance that the database has, and no other.
+pub(crate) fn serves_own_instance(record: &HostRecord) -> bool {
+    let Some(instance) = &record.instance else { return false };
+    let mut served = record.observations.values().filter_map(|seen| seen.instance).peekable();
+    served.peek().is_some() && served.all(|id| id == instance.id)
+}
+
+/// Returns the tenancy that `sitectl interlock return` leads back to, also if a restore has lost it.
+pub(crate) fn tenancy_to_return_to(record: &HostRecord, rules: &RuleSet) -> Result<Option<Tenancy>, UnreadableFinding> {
+    match Tenancy::for_host(record)? {
+        None if is_open(record) => Ok(Tenancy::after_lost_hand_over(record, rules)),
+        stored => Ok(stored),
+    }
+}

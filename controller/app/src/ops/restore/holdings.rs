@@ -1,0 +1,205 @@
+//! Keeps the table of what DPUs use from a lost database.
+//!
+//! **Invariant.** Nothing that such a DPU has reported is given to anybody else, until that DPU has confirmed a
+//! configuration of this database. Silence, a restart of the controller and `sitectl dpu accept` do not end that.
+//!
+//! **The failure that this prevents.** The database has as free whatever was given out after its backup. A second owner
+//! of a VNI would share a segment with the first.
+
+use std::{collections::BTreeSet, net::IpAddr};
+
+use fleet::{
+    Dpu, Holding, Holdings, HoldingsTable, HostRecord, InstanceInterface, Observation, SinceBackup, Vpc,
+    network::NetworkVersions,
+};
+use ipnet::IpNet;
+use proto::{ConfigVersion, MachineId, forge::DpuHoldings};
+use store::{Store, StoreError, Tx};
+
+use crate::{network::rivals_of_vpc, ops::error::OpError};
+
+/// At most so much is kept for one DPU, and as much for its peers. A real one uses far less.
+const MAX_HOLDINGS: usize = 4_096;
+/// A table with so many DPUs takes no more that the site does not know.
+const MAX_DPUS: usize = 250_000;
+const MAX_TENANT_CHARS: usize = 256;
+
+/// A DPU's report, as far as it tells what the DPU uses.
+#[derive(Clone, Copy)]
+pub(in crate::ops) struct ReportedUse<'a> {
+    pub(in crate::ops) seen: &'a Observation,
+    /// Older agents and NICo's never send this.
+    pub(in crate::ops) holdings: Option<&'a DpuHoldings>,
+}
+
+impl ReportedUse<'_> {
+    /// Updates the table for a DPU of the site. It needs the database only if the table changes.
+    pub(in crate::ops) async fn note(
+        self,
+        store: &Store,
+        record: &HostRecord,
+        dpu: &Dpu,
+        is_fenced: bool,
+    ) -> Result<(), StoreError> {
+        if is_fenced {
+            return Box::pin(self.add(store, self.since_backup(store, record, dpu))).await;
+        }
+        if self.holdings.is_some() && record.numbers_of(&dpu.id).loopback.is_none() {
+            return Box::pin(self.add(store, SinceBackup::Unknown)).await;
+        }
+        let runs =
+            NetworkVersions { host: self.seen.observed_network_version, instance: self.seen.observed_instance_version };
+        if store.with_holdings(|table| table.of(&dpu.id).is_some()) && runs == NetworkVersions::desired(record, dpu) {
+            return Box::pin(put(store, &dpu.id, None)).await;
+        }
+        Ok(())
+    }
+
+    /// Updates the table for a DPU that the site does not know, and that keeps what it runs.
+    pub(in crate::ops) async fn note_unknown(self, store: &Store) -> Result<(), StoreError> {
+        let is_configured = self.holdings.is_some() || self.seen.observed_network_version.is_some();
+        if is_configured && store.with_holdings(HoldingsTable::dpu_count) < MAX_DPUS {
+            self.add(store, SinceBackup::OwnChanges).await?;
+        }
+        Ok(())
+    }
+
+    async fn add(self, store: &Store, since_backup: SinceBackup) -> Result<(), StoreError> {
+        let dpu = &self.seen.dpu;
+        let stored = store.with_holdings(|table| table.of(dpu).cloned());
+        let mut holdings = stored.clone().unwrap_or_default();
+        self.add_to(&mut holdings);
+        // Later versions of this database must not hide a change that was seen once.
+        if holdings.since_backup != SinceBackup::OwnChanges {
+            holdings.since_backup = since_backup;
+        }
+        if stored.as_ref() == Some(&holdings) {
+            return Ok(());
+        }
+        store.note_foreign_dpu().await?;
+        put(store, dpu, Some(holdings)).await
+    }
+
+    fn add_to(self, holdings: &mut Holdings) {
+        let Some(reported) = self.holdings else {
+            for interface in &self.seen.details.interfaces {
+                add_bounded(&mut holdings.own, addresses(&interface.addresses).chain(prefixes(&interface.prefixes)));
+            }
+            return;
+        };
+        if !reported.tenant.is_empty() {
+            let printable = reported.tenant.chars().filter(|letter| !letter.is_control());
+            holdings.tenant = Some(printable.take(MAX_TENANT_CHARS).collect());
+        }
+        add_bounded(&mut holdings.own, addresses(&reported.addresses).chain([Holding::Asn(reported.asn)]));
+        add_bounded(&mut holdings.own, vnis(&reported.vnis).chain(prefixes(&reported.prefixes)));
+        add_bounded(&mut holdings.of_peers, vnis(&reported.peer_vnis).chain(prefixes(&reported.peer_prefixes)));
+    }
+
+    /// Finds out how a fenced DPU differs from the backup. That it has no instance now proves nothing: a tenant can have
+    /// come and gone, and left its data on the host. So the agent has to say since when nothing has come or gone.
+    fn since_backup(self, store: &Store, record: &HostRecord, dpu: &Dpu) -> SinceBackup {
+        let since = self.holdings.and_then(|reported| reported.unchanged_since.parse::<ConfigVersion>().ok());
+        let Some(since) = since else { return SinceBackup::Unknown };
+        let Some(runs) = self.seen.observed_network_version else { return SinceBackup::Unknown };
+        let is_of_this_site = runs.micros() >= record.host.added_at.micros();
+        if store.last_restored_at().is_none() || !is_of_this_site {
+            return SinceBackup::OwnChanges;
+        }
+        let desired = record.host.desired_network_version;
+        let is_earlier = since.number() < desired.number() && since.micros() < desired.micros();
+        // A later version is that of a quarantine which the fenced DPU has got from this database.
+        let is_before_restore = store.last_restored_at().is_some_and(|at| since.micros() < at.micros());
+        let is_in_backup = (since == desired || is_earlier) && is_before_restore && !store.is_lost(&dpu.id, since);
+        if is_in_backup && self.serves_stored_instance(record, dpu) {
+            SinceBackup::OnlyRollouts
+        } else {
+            SinceBackup::OwnChanges
+        }
+    }
+
+    /// True if the DPU serves the instance that the database has for it in the same version, or none like the database.
+    fn serves_stored_instance(self, record: &HostRecord, dpu: &Dpu) -> bool {
+        let desired = NetworkVersions::desired(record, dpu).instance;
+        match &record.instance {
+            Some(instance) if desired.is_some() => {
+                self.seen.instance == Some(instance.id)
+                    && self.seen.observed_instance_version == desired
+                    && self.seen.observed_instance_config_version.is_none_or(|runs| runs == instance.config_version)
+            }
+            _ => self.seen.instance.is_none(),
+        }
+    }
+}
+
+async fn put(store: &Store, dpu: &MachineId, holdings: Option<Holdings>) -> Result<(), StoreError> {
+    let mut tx = store.write().await?;
+    tx.put_holdings(dpu, holdings.as_ref()).await?;
+    tx.commit().await?;
+    store.remember_holdings(dpu, holdings);
+    Ok(())
+}
+
+fn add_bounded(set: &mut BTreeSet<Holding>, more: impl Iterator<Item = Holding>) {
+    for holding in more {
+        if set.len() < MAX_HOLDINGS {
+            set.insert(holding);
+        }
+    }
+}
+
+fn addresses(texts: &[String]) -> impl Iterator<Item = Holding> {
+    texts.iter().filter_map(|text| text.split('/').next()?.parse().ok()).map(Holding::Address)
+}
+
+fn prefixes(texts: &[String]) -> impl Iterator<Item = Holding> {
+    texts.iter().filter_map(|text| text.parse::<IpNet>().ok()).map(|prefix| Holding::Prefix(prefix.trunc()))
+}
+
+fn vnis(numbers: &[u32]) -> impl Iterator<Item = Holding> {
+    numbers.iter().copied().map(Holding::Vni)
+}
+
+/// True if a fenced DPU's last report has shown that it differs from the backup only by rollouts.
+pub(in crate::ops) fn differs_only_by_rollouts(store: &Store, dpu: &MachineId) -> bool {
+    store
+        .with_holdings(|table| table.of(dpu).is_some_and(|holdings| holdings.since_backup == SinceBackup::OnlyRollouts))
+}
+
+/// Refuses to put a host into a VPC in which it would meet another tenant. The VPCs of its `present` interfaces pass.
+/// Tenants read the error, so it names neither the DPU nor the other tenant.
+pub(in crate::ops) async fn check_uncontested(
+    tx: &mut Tx,
+    vpcs: &[Vpc],
+    present: &[InstanceInterface],
+) -> Result<(), OpError> {
+    for vpc in vpcs {
+        let is_new = present.iter().all(|interface| interface.vpc != vpc.id);
+        if is_new && !rivals_of_vpc(tx, vpc).await?.is_empty() {
+            return Err(OpError::FailedPrecondition(format!(
+                "VPC `{}` takes no hosts for now: since a restore of the site's database, its numbers are in use \
+                 elsewhere. Use a new VPC, or ask an operator",
+                vpc.name
+            )));
+        }
+    }
+    Ok(())
+}
+
+/// Returns the DPUs that have reported this address, or a prefix that begins with it, and that the site does not have.
+pub(in crate::ops) async fn absent_holders(tx: &mut Tx, address: IpAddr) -> Result<Vec<MachineId>, StoreError> {
+    let holders: BTreeSet<MachineId> = tx.with_holdings(|table| {
+        if table.has(Holding::Address(address)) {
+            return table.holders(Holding::Address(address)).cloned().collect();
+        }
+        let prefixes = table.prefixes().filter(|prefix| prefix.network() == address);
+        prefixes.flat_map(|prefix| table.holders(Holding::Prefix(prefix))).cloned().collect()
+    });
+    let mut absent = Vec::new();
+    for dpu in holders {
+        if tx.dpu(&dpu).await?.is_none() {
+            absent.push(dpu);
+        }
+    }
+    Ok(absent)
+}

@@ -1,0 +1,139 @@
+//! Finds out where each DPU stands towards a restored database, and what an operator's decisions would cut.
+
+use fleet::{Dpu, HeldVersions, HostRecord, SiteCache, network::unconverged};
+use proto::{MachineId, site::UnconfirmedDpu};
+use types::Timestamp;
+
+use super::holdings::differs_only_by_rollouts;
+use crate::{
+    infiniband::cuts_by_resume,
+    interlocks::{has_reported_since, lost_hand_over},
+    ops::context::Operations,
+};
+
+pub(super) const SILENT: &str = "has not reported since the restore";
+
+/// What the DPUs have said about a restored database.
+#[derive(Default)]
+pub(super) struct Survey {
+    /// The number of DPUs that need no decision, with those in `rollout_dpus`.
+    pub(super) confirmed_dpus: u32,
+    /// These fenced DPUs differ only by rollouts.
+    pub(super) rollout_dpus: Vec<Dpu>,
+    pub(super) unconfirmed: Vec<UnconfirmedDpu>,
+    pub(super) unconfirmed_ids: Vec<MachineId>,
+    /// The primary DPUs of these hosts have not reported.
+    pub(super) silent_hosts: Vec<MachineId>,
+    /// The backup has these hosts on their way to their tenants.
+    pub(super) lost_hand_overs: Vec<MachineId>,
+    pub(super) cuts: Vec<String>,
+    pub(super) next_steps: Vec<String>,
+}
+
+impl Survey {
+    fn add_unconfirmed(&mut self, id: &MachineId, name: &str, host: &str, why: &str) {
+        self.unconfirmed.push(UnconfirmedDpu { dpu: name.to_owned(), host: host.to_owned(), why: why.to_owned() });
+        self.unconfirmed_ids.push(id.clone());
+    }
+}
+
+impl Operations {
+    /// Looks at every host once, and changes nothing.
+    pub(super) async fn survey_restore(&self, site: &SiteCache, restored_at: Timestamp) -> Survey {
+        let mut survey = Survey::default();
+        let suspended = site.api_tokens.all().iter().filter(|token| self.store.is_token_suspended(token)).count();
+        if suspended > 0 {
+            survey.next_steps.push(format!(
+                "suspended API tokens: {suspended}. See `sitectl token list`, and revoke or confirm each"
+            ));
+        }
+        for dpu in self.store.unknown_dpus() {
+            if site.host_of_dpu(&dpu).is_none() {
+                survey.add_unconfirmed(&dpu, dpu.as_str(), "", "is not in the backup: add its host");
+                if self.reported_tenant(&dpu).is_none() {
+                    survey.cuts.push(format!("`resume --force` isolates the host of {dpu}, unless it has a tenant"));
+                }
+            }
+        }
+        for host in site.host_ids() {
+            tokio::task::consume_budget().await;
+            if let Some(record) = site.current(&host) {
+                self.survey_host(&mut survey, &record, restored_at);
+            }
+        }
+        if let Some(report) = self.fabric.last_complete_report() {
+            survey.cuts.extend(cuts_by_resume(site, self.queries.switches(), &report));
+        } else if self.queries.switches().fabric.is_some() {
+            survey
+                .next_steps
+                .push("InfiniBand has not been read, so its cuts are not known: see `sitectl ib status`".to_owned());
+        }
+        survey
+    }
+
+    fn survey_host(&self, survey: &mut Survey, record: &HostRecord, restored_at: Timestamp) {
+        let host = &record.host;
+        if !has_reported_since(record, restored_at) {
+            survey.silent_hosts.push(host.id.clone());
+        }
+        if lost_hand_over::is_shown_by_backup(record, &self.queries.rules().of(record)) {
+            survey.lost_hand_overs.push(host.id.clone());
+            survey.next_steps.push(format!(
+                "{0} is held, because its tenant may have got it after the backup. If so, run \
+                 `sitectl interlock return {0}`, otherwise `sitectl interlock pass {0} database`",
+                host.name
+            ));
+        }
+        for dpu in &record.dpus {
+            let held = record.numbers_of(&dpu.id).held;
+            let has_reported = record.observations.get(&dpu.id).is_some_and(|seen| seen.observed_at > restored_at);
+            if held.is_some() && has_reported && differs_only_by_rollouts(&self.store, &dpu.id) {
+                survey.rollout_dpus.push(dpu.clone());
+                survey.confirmed_dpus += 1;
+            } else if let Some(why) = why_unconfirmed(record, dpu, restored_at) {
+                survey.add_unconfirmed(&dpu.id, &dpu.name, &host.name, why);
+                survey.cuts.extend(held.map(|held| self.cut_by_accepting(record, dpu, &held)));
+            } else {
+                survey.confirmed_dpus += 1;
+            }
+        }
+    }
+
+    /// Says in one sentence what `sitectl dpu accept` does to a fenced DPU's host.
+    fn cut_by_accepting(&self, record: &HostRecord, dpu: &Dpu, held: &HeldVersions) -> String {
+        let host = &record.host.name;
+        let own = record.instance.as_ref().map(|instance| instance.id);
+        let mut effect = match record.observations.get(&dpu.id).and_then(|seen| seen.instance) {
+            Some(served) if Some(served) != own => {
+                let tenant = self.reported_tenant(&dpu.id).unwrap_or_else(|| "an unknown tenant".to_owned());
+                format!("disconnects instance {served} of {tenant}")
+            }
+            Some(served) => format!("gives instance {served} the network and the quarantine that the backup has"),
+            None => format!("gives {host} the network and the quarantine that the backup has"),
+        };
+        if record.host.use_admin_network && self.may_have_unknown_data(record, dpu, held) {
+            effect += &format!(", and has {host} ERASED");
+        }
+        format!("`dpu accept {}` {effect}", dpu.name)
+    }
+
+    fn reported_tenant(&self, dpu: &MachineId) -> Option<String> {
+        self.store.with_holdings(|table| table.of(dpu)?.tenant.clone())
+    }
+}
+
+/// Why a DPU may use addresses, or serve a tenant, that the site does not know of.
+fn why_unconfirmed(record: &HostRecord, dpu: &Dpu, restored_at: Timestamp) -> Option<&'static str> {
+    let seen = record.observations.get(&dpu.id).filter(|seen| seen.observed_at > restored_at);
+    let instance = record.instance.as_ref();
+    let other_instance = seen.and_then(|seen| seen.instance).is_some_and(|id| instance.is_none_or(|own| own.id != id));
+    match (record.numbers_of(&dpu.id).held, seen) {
+        (Some(_), _) if other_instance => Some("serves an instance that is not in the backup"),
+        (Some(_), _) => Some("runs a newer version than the backup has"),
+        (None, None) => Some(SILENT),
+        // It was added during the pause, and can be configured only after it.
+        (None, Some(_)) if record.numbers_of(&dpu.id).loopback.is_none() => None,
+        (None, Some(_)) => (unconverged(record, dpu).is_some() || other_instance)
+            .then_some("does not run the site's configuration yet"),
+    }
+}

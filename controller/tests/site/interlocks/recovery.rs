@@ -1,0 +1,135 @@
+//! After a restore, nothing that a DPU may use gets a second owner, and nobody is erased or restarted without need.
+
+use controller::Timestamp;
+use proto::{
+    forge,
+    site::{self, site_server::Site as _},
+};
+use tonic::Request;
+
+use super::{
+    database::{accept, restored, restored_and_forced, resume, serving},
+    hold, rent, settle,
+};
+use crate::support::{ManagedSite, acknowledgement, allocation, dpu, host, interface};
+
+/// Returns the report of host `n`'s primary DPU after a rollout that the database does not have.
+async fn after_lost_rollout(site: &ManagedSite, n: usize) -> forge::DpuNetworkStatus {
+    let config = site.config(&dpu(n, 0)).await.unwrap();
+    let unchanged_since = config.managed_host_config_version.clone();
+    forge::DpuNetworkStatus {
+        network_config_version: Some(format!("V50-T{}", Timestamp::now().micros())),
+        holdings: Some(forge::DpuHoldings { unchanged_since, ..Default::default() }),
+        ..acknowledgement(&dpu(n, 0), &config)
+    }
+}
+
+fn serving_with(n: usize, vnis: Vec<u32>, prefix: &str) -> forge::DpuNetworkStatus {
+    let holdings =
+        forge::DpuHoldings { tenant: "lost".into(), vnis, prefixes: vec![prefix.into()], ..Default::default() };
+    forge::DpuNetworkStatus { holdings: Some(holdings), ..serving(n, 9) }
+}
+
+async fn is_to_be_erased(site: &ManagedSite, n: usize) -> bool {
+    site.record(n).await.finding(&host(n), rules::Host::cleaning_due).is_some()
+}
+
+#[tokio::test]
+async fn only_dpus_that_prove_to_differ_by_a_rollout_resume_together() {
+    let site = ManagedSite::start(5, "Ready").await;
+    rent(&site, 1).await;
+    let rented = after_lost_rollout(&site, 1).await;
+    let free = after_lost_rollout(&site, 2).await;
+    let late = after_lost_rollout(&site, 3).await;
+    let of_older_agent = forge::DpuNetworkStatus { holdings: None, ..after_lost_rollout(&site, 4).await };
+    let mut after_a_tenant = after_lost_rollout(&site, 5).await;
+    after_a_tenant.holdings.as_mut().unwrap().unchanged_since = after_a_tenant.network_config_version.clone().unwrap();
+    let site = restored(site).await;
+    for report in [rented, free, of_older_agent, after_a_tenant] {
+        site.report(report).await.unwrap();
+    }
+    site.config(&dpu(2, 0)).await.unwrap_err();
+
+    let answer = resume(&site, true).await;
+    assert_eq!(answer.rollout_dpus, 2);
+    assert!(answer.cuts.len() == 2 && answer.cuts[1].ends_with("has host-5 ERASED"), "{answer:?}");
+    site.report(late).await.unwrap();
+    for n in 1..=3 {
+        assert!(site.config(&dpu(n, 0)).await.unwrap().managed_host_config_version.starts_with("V51-"));
+        assert!(!is_to_be_erased(&site, n).await);
+    }
+    for n in [4, 5] {
+        site.config(&dpu(n, 0)).await.unwrap_err();
+    }
+}
+
+#[tokio::test]
+async fn numbers_come_from_the_far_end_and_spare_all_that_was_reported() {
+    let site = ManagedSite::start(1, "Ready").await;
+    let pool = site.app.operations().active_network().unwrap().vnis.clone();
+    let middle = pool.start().midpoint(*pool.end());
+    let site = restored_and_forced(site).await;
+    assert!(site.vpc("while-silent", &["10.30.0.0/24"]).await.vni > middle);
+
+    // A DPU that the backup lacks names the numbers that would come next, and later others.
+    let mut tx = site.store.write().await.unwrap();
+    let next = tx.free_numbers_after_loss(fleet::NumberPool::Vni, &pool, 4).await.unwrap();
+    drop(tx);
+    site.report(serving_with(9, next.clone(), "10.31.0.0/24")).await.unwrap_err();
+    site.report(serving_with(9, Vec::new(), "10.32.0.0/24")).await.unwrap_err();
+    site.store.load_pause().await.unwrap();
+    assert!(!next.contains(&site.vpc("while-reported", &["10.33.0.0/24"]).await.vni));
+    let overlapping = site::CreateVpcRequest {
+        name: "overlapping".into(),
+        tenant_organization_id: "other".into(),
+        prefixes: vec!["10.31.0.0/25".into()],
+        ..Default::default()
+    };
+    let refusal = site.operators.create_vpc(Request::new(overlapping.clone())).await.unwrap_err();
+    assert!(refusal.message().contains("DPU"), "{refusal}");
+
+    let operator = app::ops::Caller::new(app::ops::Role::Operator, None);
+    site.app.operations().release_address(&operator, "10.31.0.0".parse().unwrap()).await.unwrap();
+    site.acknowledge_all(1).await;
+    assert!(site.operators.create_vpc(Request::new(overlapping)).await.unwrap().into_inner().vni < middle);
+}
+
+#[tokio::test]
+async fn a_restored_vpc_whose_vni_has_gone_to_another_tenant_gets_no_host() {
+    let site = ManagedSite::start(3, "Ready").await;
+    let vpc = site.create_vpc().await;
+    site.create_instance(1, &vpc).await;
+    site.report(serving_with(2, vec![vpc.vni], "10.31.0.0/24")).await.unwrap();
+    let refusal = site.allocate(allocation(3, vec![interface(&vpc.prefixes[0])])).await.unwrap_err();
+    assert!(refusal.message().contains("takes no hosts for now"), "{refusal}");
+    site.report(after_lost_rollout(&site, 1).await).await.unwrap();
+    let refusal = accept(&site).await.unwrap_err();
+    assert!(refusal.message().contains("that DPU host-2-dpu0 still uses"), "{refusal}");
+}
+
+#[tokio::test]
+async fn a_tenant_whose_hand_over_was_lost_keeps_its_network_and_is_not_restarted() {
+    for is_released in [false, true] {
+        let site = ManagedSite::start(1, "Ready").await;
+        let vpc = site.create_vpc().await;
+        let instance = site.create_instance(1, &vpc).await;
+        let handed_over = forge::DpuNetworkStatus { instance_id: Some(instance.clone()), ..serving(1, 2) };
+        let site = restored_and_forced(site).await;
+        site.report(handed_over).await.unwrap();
+        accept(&site).await.unwrap();
+        assert!(!site.config(&dpu(1, 0)).await.unwrap().use_admin_network);
+        site.acknowledge_all(1).await;
+        settle(&site, 1).await;
+        assert!(hold(&site, 1).await.unwrap().starts_with("database: "));
+        if is_released {
+            site.release(&instance).await.unwrap();
+            super::reach(&site, 1, "WaitingForCleanup/HostCleanup", crate::support::settings).await;
+        } else {
+            site.operators.return_host(Request::new(site::HostRef { host: "host-1".into() })).await.unwrap();
+            settle(&site, 1).await;
+            assert_eq!(site.state(1).await, "Assigned/Ready");
+            assert!(site.bmc(1).resets().is_empty());
+        }
+        assert_eq!(is_to_be_erased(&site, 1).await, is_released);
+    }
+}
