@@ -14,18 +14,12 @@ pub(crate) const REPLACED: &str = "rackgate/replaced";
 pub(crate) const REBOOT: &str = "provisioning.dpu.nvidia.com/dpunode-external-reboot-required";
 pub(crate) const HOLD: &str = "provisioning.dpu.nvidia.com/wait-for-external-nodeeffect";
 
-/// A node's name has at most 48 characters, and a machine id 59.
-fn name(kind: &str, machine: &WorkMachine) -> String {
-    let id = &machine.machine_id;
-    format!("{kind}-{}", id.get(id.len().saturating_sub(16)..).unwrap_or(id))
-}
-
 pub(crate) fn node_name(host: &WorkMachine) -> String {
-    name("node", host)
+    types::dpf::node_name(&host.machine_id)
 }
 
 pub(crate) fn device_name(dpu: &WorkMachine) -> String {
-    name("device", dpu)
+    types::dpf::device_name(&dpu.machine_id)
 }
 
 pub(crate) fn annotation<'a>(object: &'a DynamicObject, key: &str) -> Option<&'a str> {

@@ -23,7 +23,7 @@ pub use hbn::{CommandEffect, Hbn, NvueConfig, Output, ROUTE_SERVER};
 #[allow(deprecated, reason = "a released name stays")]
 pub use host::wipe_report;
 pub use host::{
-    BmcFaults, BmcView, DpuCard, Power, SimBmc, SimHostConfig, SystemConfig, VendorBmc, VendorFaults,
+    Attestation, BmcFaults, BmcView, DpuCard, Power, SimBmc, SimHostConfig, SystemConfig, VendorBmc, VendorFaults,
     controller_address, inventory_report, serve_bmcs,
 };
 #[cfg(feature = "agents")]

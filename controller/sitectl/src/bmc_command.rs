@@ -97,7 +97,7 @@ async fn run_at_site(command: SiteCommand, mut controller: Controller, format: F
             let request = AcceptBmcKeyRequest { machine, key: fingerprint.unwrap_or_default() };
             let answer = controller.site.accept_bmc_key(request).await.map_err(failure)?.into_inner();
             format.answer(&answer, |key| match key.trusted.as_str() {
-                "" => format!("the BMC of {} gets its password over plain HTTP", one_line(&key.machine)),
+                "" => format!("the BMC of {} gets its password at its new address", one_line(&key.machine)),
                 trusted => format!("the BMC of {} is trusted with {trusted}", one_line(&key.machine)),
             })
         }

@@ -1,7 +1,7 @@
 //! The controller of a development site. It has a runtime of its own, so that it can stop and start again like a
 //! process while the simulated machines go on.
 
-use std::{fs, net::SocketAddr, path::PathBuf, time::Duration};
+use std::{fs, net::SocketAddr, path::PathBuf, sync::Arc, time::Duration};
 
 use anyhow::{Context as _, Result, bail};
 use fleet::Config;
@@ -9,7 +9,7 @@ use tokio::{net::TcpSocket, sync::oneshot, task::JoinHandle};
 
 use super::{
     machines::{ADDRESS_FILE, Machines},
-    measured_boot::pending_bundle,
+    measured_boot::{Tpms, last_boot},
 };
 use crate::serve::{Addresses, Development, serve_as};
 
@@ -21,8 +21,10 @@ pub(super) struct Daemon {
     config: Config,
     directory: PathBuf,
     bmcs: Vec<String>,
+    consoles: app::consoles::SimulatedPorts,
+    tpms: Arc<Tpms>,
     /// For its first start.
-    findings: Option<(proto::MachineId, Vec<fleet::Finding>)>,
+    findings: Vec<(proto::MachineId, Vec<fleet::Finding>)>,
     /// Dropping the sender stops it.
     running: Option<(oneshot::Sender<()>, JoinHandle<Result<()>>)>,
     /// Its ports while it is stopped.
@@ -32,12 +34,15 @@ pub(super) struct Daemon {
 impl Daemon {
     /// A stopped controller of a new site, which will call only the BMCs of these machines.
     pub(super) fn new(config: Config, directory: PathBuf, machines: &Machines) -> Self {
-        let (bmcs, findings) =
-            (machines.bmcs(), machines.failing().map(|host| (host.machine.id.clone(), pending_bundle())));
+        let unapproved = machines.failing().map(|host| &host.machine.id);
+        let ids = machines.hosts.iter().map(|host| &host.machine.id);
+        let findings = ids.map(|id| (id.clone(), last_boot(id, Some(id) != unapproved))).collect();
         Self {
             config: Config { new_site: true, ..config },
             directory,
-            bmcs,
+            bmcs: machines.bmcs(),
+            consoles: machines.consoles(),
+            tpms: Arc::clone(&machines.tpms),
             findings,
             running: None,
             reserved: Vec::new(),
@@ -51,10 +56,13 @@ impl Daemon {
     /// Starts it, on the addresses that it had before.
     pub(super) async fn start(&mut self) -> Result<Addresses> {
         let ((stop, stopped), (serving, served)) = (oneshot::channel::<()>(), oneshot::channel());
+        let tpms = Arc::clone(&self.tpms);
         let development = Development {
+            consoles: Arc::clone(&self.consoles),
+            start_tpms: Box::new(move |site| drop(tokio::spawn(Arc::clone(&tpms).serve(site.clone())))),
             directory: self.directory.clone(),
             bmcs: self.bmcs.clone(),
-            findings: self.findings.take(),
+            findings: std::mem::take(&mut self.findings),
             serving,
         };
         let config = self.config.clone();

@@ -14,6 +14,7 @@ use tempfile::TempDir;
 
 use super::{
     machines::{Host, Machines, UPLINK_DOWN},
+    measured_boot::delivered_bundle,
     prepare::{BMC_PASSWORD, BMC_USER, UEFI_PASSWORD},
 };
 
@@ -48,6 +49,7 @@ pub(super) fn write_site(
     }
     let network = include_str!("files/network.yaml").replace("ROUTE_SERVER", simulator::ROUTE_SERVER);
     let network = network.replace("WAIVED", if external_fabric { "enforcement" } else { "" });
+    let network = network.replace("BUNDLE", &delivered_bundle());
     let catalogue = |version: &str, image: &str| {
         let text = include_str!("files/firmware.yaml").replace("VERSION", version);
         text.replace("SHA256", &HEXLOWER.encode(&Sha256::digest(image)))

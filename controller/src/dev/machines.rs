@@ -5,6 +5,7 @@ use std::{
     ffi::OsStr,
     fmt::Write as _,
     path::{Path, PathBuf},
+    sync::Arc,
     time::Duration,
 };
 
@@ -15,7 +16,10 @@ use futures_util::future::try_join_all;
 use proto::MachineId;
 use simulator::{DpuCard, SimDpu, VendorBmc, dpu_name, host_name};
 
-use super::prepare::{BMC_PASSWORD, BMC_USER, UEFI_PASSWORD, prepare};
+use super::{
+    measured_boot::Tpms,
+    prepare::{BMC_PASSWORD, BMC_USER, UEFI_PASSWORD, prepare},
+};
 
 /// File to which the controller writes its address, where booted hosts find it.
 pub(super) const ADDRESS_FILE: &str = "controller.address";
@@ -69,6 +73,7 @@ pub(super) struct Machines {
     delivered: Host,
     /// The last host as it is with a replacement DPU.
     pub(super) with_spare_dpu: Host,
+    pub(super) tpms: Arc<Tpms>,
 }
 
 /// The kinds of MAC addresses.
@@ -175,7 +180,11 @@ impl Machines {
         let last = hosts.last().context("a site needs a host")?.clone();
         let dpu = Machine::start_dpu(last.dpu.name.clone(), count + 2).await?;
         let delivered = Host::start_delivered(count + 3).await?;
+        let (tpm, attestations) = tokio::sync::mpsc::unbounded_channel();
+        let bootable = hosts.iter().chain([&spare, &delivered]);
+        let bmcs = bootable.map(|host| (host.machine.id.clone(), host.machine.bmc.clone())).collect();
         let all = Self {
+            tpms: Arc::new(Tpms::new(bmcs, attestations)),
             hosts,
             delivered,
             spare_host: Host { is_adopted: false, ..spare },
@@ -183,7 +192,8 @@ impl Machines {
         };
         all.prepare().await.context("cannot set up the simulated machines")?;
         for Host { machine, .. } in all.hosts.iter().chain([&all.spare_host, &all.delivered]) {
-            machine.bmc.attach_host(machine.id.to_string(), directory.join(ADDRESS_FILE), BOOT_TIME, POLL_INTERVAL);
+            let controller = directory.join(ADDRESS_FILE);
+            machine.bmc.attach_host_with_tpm(machine.id.to_string(), controller, BOOT_TIME, POLL_INTERVAL, tpm.clone());
         }
         all.follow_fault_files(directory).context("cannot make the directories for faults")?;
         Ok(all)
@@ -257,6 +267,12 @@ impl Machines {
 
     fn all(&self) -> impl Iterator<Item = &Host> {
         self.hosts.iter().chain([&self.spare_host, &self.with_spare_dpu, &self.delivered])
+    }
+
+    /// Returns the serial ports of all hosts.
+    pub(super) fn consoles(&self) -> app::consoles::SimulatedPorts {
+        let bmcs: Vec<_> = self.all().map(|host| host.machine.bmc.clone()).collect();
+        Arc::new(move |url| bmcs.iter().find(|bmc| bmc.url() == url).map(VendorBmc::open_console))
     }
 
     /// URLs of all BMCs.

@@ -38,6 +38,9 @@ pub struct Options {
     /// Hosts with the label `dpf=yes` get their DPUs from DPF, by a `dpf-worker` of your own.
     #[arg(long)]
     pub(super) dpf: bool,
+    /// Rents out only hosts with approved firmware. Without this, other firmware only raises an alert.
+    #[arg(long)]
+    pub(super) enforce_measured_boot: bool,
 }
 
 /// The addresses to listen on, all on loopback.
@@ -88,9 +91,17 @@ mod tests {
             (Some(0), None, [0, 0, 0]),
             (Some(2079), Some(2081), [2079, 2081, 0]),
         ] {
-            let listen = Options { dpf: false, hosts: 1, port, ui_port, metrics_port: None, external_fabric: false }
-                .listen(None)
-                .unwrap();
+            let listen = Options {
+                dpf: false,
+                enforce_measured_boot: false,
+                hosts: 1,
+                port,
+                ui_port,
+                metrics_port: None,
+                external_fabric: false,
+            }
+            .listen(None)
+            .unwrap();
             assert_eq!([listen.grpc, listen.page, listen.metrics], ports.map(loopback));
         }
     }

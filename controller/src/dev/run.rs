@@ -76,6 +76,7 @@ pub async fn run(options: Options, listen: Option<SocketAddr>, rules: Option<Pat
     // Two hosts a second, and never less often than a real site.
     config.sensors.interval_secs = (f64::from(options.hosts) / 2.0).clamp(4.0, 60.0);
     config.site.dpf = options.dpf.into();
+    config.site.attestation = options.enforce_measured_boot.into();
     drop(reserved);
     let mut site = Site {
         daemon: Daemon::new(config, directory.to_owned(), &machines),

@@ -11,8 +11,12 @@ pub(crate) struct Development {
     pub(crate) directory: PathBuf,
     /// URLs of the simulated BMCs. No other is called.
     pub(crate) bmcs: Vec<String>,
-    /// Findings about a host that no simulated machine can report.
-    pub(crate) findings: Option<(proto::MachineId, Vec<fleet::Finding>)>,
+    /// Findings about what the hosts have done before the site began.
+    pub(crate) findings: Vec<(proto::MachineId, Vec<fleet::Finding>)>,
+    /// The serial ports of the simulated hosts.
+    pub(crate) consoles: app::consoles::SimulatedPorts,
+    /// This starts the stand-in for the hosts' TPMs, on the controller's runtime.
+    pub(crate) start_tpms: Box<dyn Fn(&app::Site) + Send + Sync>,
     /// Gets the addresses once the site is served.
     pub(crate) serving: oneshot::Sender<Addresses>,
 }
@@ -20,10 +24,14 @@ pub(crate) struct Development {
 impl Development {
     /// Stores its findings.
     pub(super) async fn seed(&self, store: &store::Store) -> store::Result<()> {
-        let Some((host, findings)) = &self.findings else { return Ok(()) };
+        if self.findings.is_empty() {
+            return Ok(());
+        }
         let mut tx = store.write().await?;
-        for finding in findings {
-            tx.put_finding(host, finding).await?;
+        for (host, findings) in &self.findings {
+            for finding in findings {
+                tx.put_finding(host, finding).await?;
+            }
         }
         tx.commit().await.map(drop)
     }

@@ -166,6 +166,8 @@ async fn needs_ipmi_a_tenants_console_ends_with_the_release_and_nobody_else_gets
     assert!(consoles.open_instance(&tenant, id).await.is_err(), "it is not handed over yet");
     let (version, mut tx) = (record.host.desired_network_version, rig.site.store.write().await.unwrap());
     tx.set_host_network(&record.host.id, version, false, None, controller::Timestamp::now()).await.unwrap();
+    let restart = fleet::Finding::new(fleet::FindingId::RESTART, true, controller::Timestamp::now());
+    tx.put_finding(&record.host.id, &restart).await.unwrap();
     tx.commit().await.unwrap();
     // Here the rules both record the console and let the tenant attach.
     rig.site.put_in_state(&record.host.id, "Assigned/NetworkConfigUpdate/WaitingForConfigSynced").await;
@@ -247,4 +249,39 @@ async fn needs_sshd_a_grace_host_has_its_console_by_ssh_while_its_key_stays_the_
     let _server = start().await;
     let refusal = consoles.open_host(&operator, &request(false)).await.err().unwrap().to_string();
     assert!(refusal.contains("SSH key has changed"), "{refusal}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_tenants_recording_begins_with_the_restart_and_not_with_its_network() {
+    let rig = Rig::new("hpe", "Ready").await;
+    let operator = caller(Role::Operator);
+    let bmc = rig.site.vendor();
+    let redfish = Arc::new(Redfish::new(&RedfishSettings::default()).unwrap());
+    let settings = fleet::Config::parse("c", "[consoles]\nenabled = true").unwrap().consoles;
+    let consoles = Consoles::simulated(&rig.site.app, redfish, settings, Arc::new(move |_| Some(bmc.open_console())));
+    let echo = async |text: &str| {
+        let mut viewer = consoles.open_host(&operator, &request(false)).await.unwrap();
+        write(&consoles, Role::Operator, &viewer, text).await.unwrap();
+        sees(&mut viewer, text).await;
+        consoles.close_all().await;
+    };
+    rig.site.acknowledge_all(1).await;
+    let vpc = rig.site.create_vpc().await;
+    let instance = rig.site.create_instance(1, &vpc).await;
+    let host = rig.site.record(1).await.host;
+    let mut tx = rig.site.store.write().await.unwrap();
+    tx.set_host_network(&host.id, host.desired_network_version, false, None, controller::Timestamp::now())
+        .await
+        .unwrap();
+    tx.commit().await.unwrap();
+    rig.site.put_in_state(&host.id, "Assigned/WaitingForNetworkConfig").await;
+    echo("discovery").await;
+
+    let mut tx = rig.site.store.write().await.unwrap();
+    let restart = fleet::Finding::new(fleet::FindingId::RESTART, true, controller::Timestamp::now());
+    tx.put_finding(&host.id, &restart).await.unwrap();
+    tx.commit().await.unwrap();
+    echo("tenant").await;
+    assert_eq!(rig.site_log().await, "discovery");
+    assert_eq!(consoles.instance_log(&operator, &instance.value).await.unwrap().text, "tenant");
 }

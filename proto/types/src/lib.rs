@@ -6,6 +6,7 @@
 mod backoff;
 mod clock;
 mod config_version;
+pub mod dpf;
 mod excerpt;
 mod health;
 pub mod infiniband;

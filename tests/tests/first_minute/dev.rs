@@ -93,3 +93,18 @@ async fn dev_calls_no_bmc_but_its_own() -> Result<()> {
     assert_eq!(other.accept().err().map(|error| error.kind()), Some(ErrorKind::WouldBlock));
     Ok(())
 }
+
+#[tokio::test]
+async fn a_host_of_dev_is_validated_and_measured_and_has_a_console() -> Result<()> {
+    let dev = DevSite::start(&["--hosts", "3", "--enforce-measured-boot"]).await?;
+    let shows = async |command: &str, text: &str| {
+        until(text, 120.0, async || Ok(dev.must(command)?.contains(text).then_some(()))).await
+    };
+    dev.must("instance delete db --yes")?;
+    shows("host validations host-1", "passed").await?;
+    // The wipe counts only with evidence of the boot that has done it.
+    shows("host list --state Ready -o name", "host-1").await?;
+    let typed = dev.command("sh").args(["-c", "echo root | sitectl host console host-3"]).output()?;
+    assert!(typed.status.success(), "{typed:?}");
+    Ok(())
+}

@@ -12,6 +12,31 @@ use super::{
     standing::Standing,
 };
 
+/// Keeps what is known of a machine whose BMC moves, and decides whether the BMC still waits for consent.
+async fn note_move(
+    tx: &mut Tx,
+    record: &HostRecord,
+    machine: &MachineId,
+    from: &Access,
+    to: &Access,
+    now: Timestamp,
+) -> Result<(), StoreError> {
+    // This transaction may have withheld the password already.
+    let current = tx.host_record(&record.host.id).await?;
+    let Ok(stored) = IDENTITY.read_for(&current, machine) else { return Ok(()) };
+    let stored = stored.map(|found| found.value);
+    let mut known = stored.clone().unwrap_or_else(|| Known::described(record, machine, from));
+    if has_tls(to) && tx.bmc_key(&to.origin().unwrap_or_default()).await?.is_some() {
+        known.awaits_consent = false;
+    } else if has_tls(from) && !has_tls(to) {
+        known.awaits_consent = true;
+    }
+    if stored.as_ref() != Some(&known) {
+        tx.put_finding(machine, &IDENTITY.finding(&known, now)).await?;
+    }
+    Ok(())
+}
+
 /// Keeps what `record` says of the machines whose BMCs get another address, because the same description may have
 /// changed their serials and MACs, too. A BMC in doubt whose description changes is read again at once.
 pub(crate) async fn note_description(
@@ -26,12 +51,7 @@ pub(crate) async fn note_description(
         let Some(before) = Standing::of(record, machine) else { continue };
         let is_moved = before.address != address_of(bmc);
         if is_moved {
-            let stored = before.known.as_ref().map(|(known, _)| known);
-            let mut known = stored.cloned().unwrap_or_else(|| Known::described(record, machine, before.bmc));
-            known.awaits_consent = !has_tls(bmc) && (has_tls(before.bmc) || known.awaits_consent);
-            if stored != Some(&known) {
-                tx.put_finding(machine, &IDENTITY.finding(&known, now)).await?;
-            }
+            note_move(tx, record, machine, before.bmc, bmc, now).await?;
         }
         match before.reading {
             Some(_) if is_moved => {
@@ -66,8 +86,8 @@ pub(crate) async fn note_new_key(
     Ok(())
 }
 
-/// An operator agrees that a BMC gets its password over plain HTTP. Returns false if it does not wait for that.
-pub(crate) async fn consent_to_plain_http(
+/// An operator agrees that a BMC gets its password at its new address. Returns false if it does not wait for that.
+pub(crate) async fn consent_to_move(
     tx: &mut Tx,
     record: &HostRecord,
     machine: &MachineId,

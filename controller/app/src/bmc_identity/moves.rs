@@ -4,10 +4,11 @@ use std::collections::HashSet;
 
 use bmc::Access;
 use fleet::{NewHost, SiteCache};
-use proto::MachineId;
+use proto::{MachineId, site::HostSpec};
 use store::{BmcKey, StoreError, Tx};
+use types::Timestamp;
 
-use super::notes::{has_tls, machine_in};
+use super::notes::{IDENTITY, Known, has_tls, machine_in};
 
 /// A BMC to which a description gives another origin.
 struct Move<'a> {
@@ -17,6 +18,29 @@ struct Move<'a> {
     to: String,
     had_tls: bool,
     has_tls: bool,
+    password: &'a str,
+}
+
+impl Move<'_> {
+    /// Whether no known key can show that the device at the new address is this BMC.
+    async fn lacks_key(&self, tx: &mut Tx) -> Result<bool, StoreError> {
+        Ok(!self.has_tls || tx.bmc_key(&self.from).await?.is_none())
+    }
+}
+
+/// The passwords that a request has itself. Whoever writes one beside an address agrees that it is sent there.
+pub(crate) struct GivenPasswords<'a>(HashSet<&'a str>);
+
+impl<'a> GivenPasswords<'a> {
+    pub(crate) fn of(specs: &'a [HostSpec]) -> Self {
+        let of_hosts = specs.iter().filter_map(|host| host.bmc.as_ref());
+        let of_dpus = specs.iter().flat_map(|host| &host.dpus).filter_map(|dpu| dpu.bmc.as_ref());
+        Self(of_hosts.chain(of_dpus).map(|bmc| bmc.password.as_str()).collect())
+    }
+
+    fn cover(&self, one: &Move<'_>) -> bool {
+        one.password.is_empty() || self.0.contains(one.password)
+    }
 }
 
 fn moves_of<'a>(site: &SiteCache, new: &'a NewHost) -> Vec<Move<'a>> {
@@ -37,6 +61,7 @@ fn moves_of<'a>(site: &SiteCache, new: &'a NewHost) -> Vec<Move<'a>> {
                 to,
                 had_tls: has_tls(before),
                 has_tls: has_tls(bmc),
+                password: &bmc.password,
             });
         }
     }
@@ -78,17 +103,51 @@ pub(crate) async fn carry_keys(tx: &mut Tx, site: &SiteCache, hosts: &[&NewHost]
     Ok(())
 }
 
-/// Returns a warning for each BMC of a host that moves to an address at which no known key can vouch for it.
-pub(crate) async fn move_warnings(tx: &mut Tx, site: &SiteCache, new: &NewHost) -> Result<Vec<String>, StoreError> {
-    let mut warnings = Vec::new();
-    for Move { name, from, to, had_tls, has_tls, .. } in moves_of(site, new) {
-        if had_tls && !has_tls {
-            warnings.push(format!("{to} is plain HTTP, and gets no password until `sitectl bmc accept-key {name}`"));
-        } else if !has_tls || tx.bmc_key(&from).await?.is_none() {
-            warnings.push(format!(
-                "no TLS key of the BMC of {name} is known, so {to} gets its password as at first contact"
-            ));
+/// Makes each BMC wait for an operator's consent that would get its stored password at an address for which no key vouches.
+pub(crate) async fn withhold_passwords(
+    tx: &mut Tx,
+    site: &SiteCache,
+    hosts: &[NewHost],
+    given: &GivenPasswords<'_>,
+) -> Result<(), StoreError> {
+    for new in hosts {
+        let Some(record) = site.host(&new.id) else { continue };
+        for one in moves_of(site, new) {
+            if given.cover(&one) || !one.lacks_key(tx).await? {
+                continue;
+            }
+            let Some((_, before)) = machine_in(&record, one.machine) else { continue };
+            // A finding that cannot be read stays, and keeps the BMC in doubt by itself.
+            let Ok(stored) = IDENTITY.read_for(&record, one.machine) else { continue };
+            let mut known = stored.map_or_else(|| Known::described(&record, one.machine, before), |found| found.value);
+            known.awaits_consent = true;
+            tx.put_finding(one.machine, &IDENTITY.finding(&known, Timestamp::now())).await?;
         }
+    }
+    Ok(())
+}
+
+/// Returns a warning for each BMC of a host that moves to an address at which no known key can vouch for it.
+pub(crate) async fn move_warnings(
+    tx: &mut Tx,
+    site: &SiteCache,
+    new: &NewHost,
+    given: &GivenPasswords<'_>,
+) -> Result<Vec<String>, StoreError> {
+    let mut warnings = Vec::new();
+    for one in moves_of(site, new) {
+        if !one.lacks_key(tx).await? {
+            continue;
+        }
+        let Move { name, to, .. } = &one;
+        let until = format!("gets no password until `sitectl bmc accept-key {name}`");
+        warnings.push(if one.had_tls && !one.has_tls {
+            format!("{to} is plain HTTP, and {until}")
+        } else if given.cover(&one) {
+            format!("no TLS key of the BMC of {name} is known, so {to} gets its password as at first contact")
+        } else {
+            format!("no TLS key of the BMC of {name} is known, so {to} {until}")
+        });
     }
     Ok(warnings)
 }

@@ -52,7 +52,7 @@ pub(crate) struct Known {
     pub(super) tries: u32,
     /// The address at which the controller's own reset or update has changed the key.
     pub(super) reset_at: Option<String>,
-    /// Its BMC has moved from HTTPS to plain HTTP, where it can show no key, and no operator has agreed to that.
+    /// Its BMC has moved to an address at which it can show no known key, and no operator has agreed to that.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(super) awaits_consent: bool,
 }

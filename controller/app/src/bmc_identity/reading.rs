@@ -72,7 +72,7 @@ pub(crate) async fn verify(
 async fn read(bmc: &dyn BmcClient, standing: &Standing<'_>) -> Result<Marks, Fault> {
     if standing.awaits_consent() {
         let text = format!(
-            "it has moved from HTTPS to plain HTTP, so it gets no password until an operator agrees: \
+            "no known TLS key vouches for its new address, so it gets no password until an operator agrees: \
              `sitectl bmc accept-key {}`",
             standing.name
         );

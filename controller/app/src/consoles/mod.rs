@@ -2,12 +2,14 @@
 //!
 //! ```text
 //! program   `ipmitool` or `ssh` as a child process
+//! line      such a program, or the port of a simulated host
 //! text      what is typed and what is recorded. Pure
 //! session   one session: from the BMC to its viewers and its recording
 //! sessions  all of them, and the driver `consoles`, which keeps those open that are recorded
 //! viewer    one who watches and types
 //! ```
 
+mod line;
 mod plain_text;
 mod program;
 mod session;
@@ -15,4 +17,4 @@ mod sessions;
 mod text;
 mod viewer;
 
-pub use self::{sessions::Consoles, viewer::Viewer};
+pub use self::{line::SimulatedPorts, sessions::Consoles, viewer::Viewer};

@@ -17,10 +17,11 @@ use tracing::warn;
 use types::Timestamp;
 
 use super::{
-    program::{Program, Target},
+    line::{Line, SimulatedPorts},
+    program::Target,
     text::Unstored,
 };
-use crate::{bmc_identity, site::Site};
+use crate::{bmc_identity, interlocks::may_have_booted_for_tenant, site::Site};
 
 const TICK: Duration = Duration::from_millis(250);
 /// The recording is written every so many ticks.
@@ -36,12 +37,14 @@ pub(super) struct Tenancy {
 }
 
 impl Tenancy {
-    /// It is an instance's from the hand-over until the instance is gone.
+    /// A console is an instance's from the restart into the tenant's system until the instance is gone.
     pub(super) fn of(record: &HostRecord) -> Self {
         let instance = record.instance.as_ref();
         let is_released = instance.is_some_and(|instance| instance.deletion_requested_at.is_some());
-        let owner = instance.filter(|_| is_released || !record.host.use_admin_network);
-        Self { instance: owner.map(|instance| instance.id), is_released }
+        if is_released || may_have_booted_for_tenant(record) {
+            return Self { instance: instance.map(|instance| instance.id), is_released };
+        }
+        Self { instance: None, is_released }
     }
 
     pub(super) fn is_in_use(self) -> bool {
@@ -70,6 +73,7 @@ pub(super) struct Surroundings {
     pub(super) site: Site,
     pub(super) bmc: Arc<dyn BmcClient>,
     pub(super) settings: ConsoleSettings,
+    pub(super) simulated: Option<SimulatedPorts>,
 }
 
 pub(super) struct Session {
@@ -109,7 +113,7 @@ impl Session {
                 former.close().await;
             }
             let why = match own.connect(&around, take_over).await {
-                Ok(program) => own.run(program, typed).await,
+                Ok(line) => own.run(line, typed).await,
                 Err(why) => why,
             };
             own.is_closing.store(true, Ordering::SeqCst);
@@ -137,25 +141,30 @@ impl Session {
     }
 
     /// Redfish goes first, so the password goes only to a BMC whose TLS key and machine are the known ones.
-    async fn connect(&self, around: &Surroundings, take_over: bool) -> Result<Program, String> {
+    async fn connect(&self, around: &Surroundings, take_over: bool) -> Result<Line, String> {
         let record = self.record().ok_or(CHANGED_HANDS)?;
         if let Some(doubt) = bmc_identity::doubt(&record, &self.host) {
             return Err(format!("the BMC may be another machine's: {doubt}"));
+        }
+        if let Some(open) = &around.simulated {
+            let port = open(&record.host.bmc.url).ok_or("the BMC is not a simulated one")?;
+            return Ok(Line::Simulated(port));
         }
         let (access, directory) = (&record.host.bmc, around.settings.directory.as_path());
         let port = around.bmc.console(access).await.map_err(|error| error.to_string())?;
         let is_left_over = record.finding(&self.host, FindingId::CONSOLE_SESSION).is_some();
         let opened = Target { host: &self.host, access, port, directory }.open(take_over || is_left_over).await;
-        opened.map_err(|error| error.to_string())
+        let program = opened.map_err(|error| error.to_string())?;
+        Ok(Line::Program(Box::new(program)))
     }
 
-    async fn run(&self, mut program: Program, mut typed: mpsc::Receiver<Vec<u8>>) -> String {
+    async fn run(&self, mut line: Line, mut typed: mpsc::Receiver<Vec<u8>>) -> String {
         self.store(String::new(), Some(true)).await;
         self.status.send_replace(Status::Open);
         let (mut unstored, mut ticks, mut count) = (Unstored::default(), tokio::time::interval(TICK), 0_u32);
         let why = loop {
             tokio::select! {
-                output = program.read() => match output {
+                output = line.read() => match output {
                     _ if self.record().is_none() => break Some(CHANGED_HANDS),
                     None => break None,
                     Some(output) => {
@@ -166,7 +175,7 @@ impl Session {
                     }
                 },
                 Some(bytes) = typed.recv() => {
-                    if self.record().is_some() && program.write(bytes).await.is_err() {
+                    if self.record().is_some() && line.write(bytes).await.is_err() {
                         break None;
                     }
                 }
@@ -182,7 +191,7 @@ impl Session {
                 }
             }
         };
-        let last = program.close().await;
+        let last = line.close().await;
         // A session that has broken may still be taken at the BMC.
         self.store(unstored.take(), why.map(|_| false)).await;
         why.map_or_else(|| format!("the BMC has ended the session: {last}"), str::to_owned)

@@ -14,6 +14,7 @@ use rules::ConsoleUse;
 use tracing::warn;
 
 use super::{
+    line::SimulatedPorts,
     session::{Session, Status, Surroundings, Tenancy, allows},
     viewer::{Seat, Tickets, Viewer},
 };
@@ -48,8 +49,17 @@ impl Consoles {
     /// For the hosts of a site.
     #[must_use]
     pub fn new(site: &Site, bmc: Arc<dyn BmcClient>, settings: ConsoleSettings) -> Self {
-        let around = Arc::new(Surroundings { site: site.clone(), bmc, settings });
-        Self { around, state: Arc::default(), tickets: Arc::default() }
+        Self::within(Surroundings { site: site.clone(), bmc, settings, simulated: None })
+    }
+
+    /// Makes the consoles of simulated hosts, which need neither `ipmitool` nor `ssh`.
+    #[must_use]
+    pub fn simulated(site: &Site, bmc: Arc<dyn BmcClient>, settings: ConsoleSettings, ports: SimulatedPorts) -> Self {
+        Self::within(Surroundings { site: site.clone(), bmc, settings, simulated: Some(ports) })
+    }
+
+    fn within(around: Surroundings) -> Self {
+        Self { around: Arc::new(around), state: Arc::default(), tickets: Arc::default() }
     }
 
     fn state(&self) -> MutexGuard<'_, State> {

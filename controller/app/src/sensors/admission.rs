@@ -11,7 +11,7 @@ use crate::{
 
 /// Why a host is skipped.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum Obstacle {
+pub(crate) enum Obstacle {
     #[error("the site has no address of its BMC")]
     NoAddress,
     #[error("the logins of its BMCs have been deleted")]
@@ -24,7 +24,7 @@ pub(super) enum Obstacle {
 }
 
 /// Permits requests to a host's BMCs. Its decommissioning waits until the result is dropped.
-pub(super) fn admit(site: &Site, cache: &SiteCache, record: &HostRecord) -> Result<Option<Exploration>, Obstacle> {
+pub(crate) fn admit(site: &Site, cache: &SiteCache, record: &HostRecord) -> Result<Option<Exploration>, Obstacle> {
     if record.finding(&record.host.id, FindingId::LOGINS_DELETED).is_some() {
         return Err(Obstacle::NoLogin);
     }

@@ -15,14 +15,23 @@ use host_agent::{
 };
 use proto::{
     MachineId,
-    forge::forge_client::ForgeClient,
+    forge::{AttestBootResponse, forge_client::ForgeClient},
     site::{HostDetail, HostRef, HostSummary, site_client::SiteClient},
 };
-use tokio::time::{sleep, timeout};
+use tokio::{
+    sync::mpsc::UnboundedSender,
+    time::{sleep, timeout},
+};
 use tonic::transport::Channel;
 use tracing::warn;
 
-use super::{relayed::Relay, vendor::Vendor, vendor_bmc::VendorBmc, vendor_power::Power};
+use super::{
+    relayed::Relay,
+    tpm::{Attestation, attest},
+    vendor::Vendor,
+    vendor_bmc::VendorBmc,
+    vendor_power::Power,
+};
 
 /// Directory of the hosts' fake machines, beside the file with the controller's address.
 const MACHINES: &str = "fake-machines";
@@ -38,13 +47,31 @@ struct BootedAs {
     controller_file: PathBuf,
     /// Interval at which it requests its task.
     poll: Duration,
+    /// Whoever stands in for its TPM, if it has one.
+    tpm: Option<UnboundedSender<Attestation>>,
 }
 
 impl VendorBmc {
     /// Puts a host behind this BMC. `boot_time` after each restart, it reports as `host`, a name or machine id, to the
     /// controller whose address is in `controller_file`, and asks for its task at the interval `poll`.
     pub fn attach_host(&self, host: String, controller_file: PathBuf, boot_time: Duration, poll: Duration) {
-        let (vendor, booted) = (Arc::clone(&self.vendor), BootedAs { host, controller_file, poll });
+        self.attach(BootedAs { host, controller_file, poll, tpm: None }, boot_time);
+    }
+
+    /// Does the same as [`Self::attach_host`] for a host whose boots are measured. The receiver of `tpm` gives the evidence.
+    pub fn attach_host_with_tpm(
+        &self,
+        host: String,
+        controller_file: PathBuf,
+        boot_time: Duration,
+        poll: Duration,
+        tpm: UnboundedSender<Attestation>,
+    ) {
+        self.attach(BootedAs { host, controller_file, poll, tpm: Some(tpm) }, boot_time);
+    }
+
+    fn attach(&self, booted: BootedAs, boot_time: Duration) {
+        let vendor = Arc::clone(&self.vendor);
         let mut power = vendor.power.subscribe();
         tokio::spawn(async move {
             let mut changed = power.changed().await;
@@ -66,12 +93,13 @@ async fn boot(vendor: &Vendor, booted: &BootedAs, time: Duration) {
     while vendor.power_state() == Power::PoweringOn {
         sleep(SELF_TEST_POLL).await;
     }
-    let mut host = BootedHost { booted, system: System::Firmware };
+    vendor.print("Simulated firmware: the self-test has passed");
+    let mut host = BootedHost { vendor, booted, system: System::Firmware };
     loop {
         if !vendor.bmc_faults().silent {
             match host.look().await {
                 Ok(Next::Again) => {}
-                Ok(Next::TenantRuns) => return,
+                Ok(Next::TenantRuns) => return vendor.print("The system on the disk is up"),
                 Err(error) => warn!("{}: {error:#}", booted.host),
             }
         }
@@ -97,6 +125,7 @@ enum System {
 
 /// A booted host.
 struct BootedHost<'a> {
+    vendor: &'a Vendor,
     booted: &'a BootedAs,
     system: System,
 }
@@ -125,6 +154,7 @@ impl BootedHost<'_> {
                 (Some("discovery" | "installer"), Some(relay)) => {
                     if relay.boots_image().await? {
                         let image = Image::installer(&self.machine(&host))?;
+                        self.vendor.print("The site's image is up on the tenant's network");
                         self.system = System::Relayed { image, has_reported: false };
                     }
                     return Ok(Next::Again);
@@ -139,11 +169,12 @@ impl BootedHost<'_> {
                     // A site that knows the disks accepts no report without them.
                     let reports_hardware = target == Some("discovery") || host.hardware.is_some();
                     let image = Image::discovery(&self.machine(&host), id.clone(), reports_hardware)?;
+                    self.vendor.print("The discovery image is up");
                     self.system = System::Discovery(image, id);
                 }
             }
         }
-        if self.system.work(&forge, relay, target == Some("discovery")).await? {
+        if self.system.work(&forge, relay, self.booted.tpm.as_ref(), target == Some("discovery")).await? {
             self.system = System::Firmware;
         }
         Ok(Next::Again)
@@ -151,7 +182,13 @@ impl BootedHost<'_> {
 
     fn machine(&self, host: &HostDetail) -> FakeMachine {
         let (id, serial) = host.summary.as_ref().map_or(("", ""), |summary| (&summary.machine_id, &summary.serial));
-        FakeMachine::new(self.booted.controller_file.with_file_name(MACHINES).join(id), id, serial, &host.mac)
+        let directory = self.booted.controller_file.with_file_name(MACHINES).join(id);
+        let machine = FakeMachine::new(directory.clone(), id, serial, &host.mac);
+        if self.booted.tpm.is_none() {
+            return machine;
+        }
+        // Nothing listens at this socket. The image's report of that is replaced with the stand-in's evidence.
+        machine.with_tpm(directory.join("tpm"), Vec::new(), "")
     }
 }
 
@@ -161,12 +198,22 @@ impl System {
         &mut self,
         forge: &ForgeClient<Channel>,
         mut relay: Option<Relay>,
+        tpm: Option<&UnboundedSender<Attestation>>,
         is_discovery: bool,
     ) -> Result<bool> {
         loop {
             match (&mut *self, &mut relay) {
                 (Self::Discovery(image, id), _) => match image.go_on() {
                     Request::Controller(call, answer) => answer.send(call.send(forge.clone(), id).await)?,
+                    Request::Attest(request, answer) => {
+                        let response = match tpm {
+                            Some(tpm) if request.step.is_some() => {
+                                attest(tpm, id).await.map(|()| AttestBootResponse::default())
+                            }
+                            _ => forge.clone().attest_boot(request).await.map(tonic::Response::into_inner),
+                        };
+                        answer.send(response)?;
+                    }
                     Request::Wipe => {}
                     other => return Ok(matches!(other, Request::Restart)),
                 },

@@ -3,6 +3,7 @@
 
 mod boot;
 mod config;
+mod console;
 mod described;
 mod hardware;
 mod identity;
@@ -12,6 +13,7 @@ mod parts;
 mod profile;
 mod relayed;
 mod serve;
+mod tpm;
 mod vendor;
 mod vendor_bmc;
 mod vendor_bundle;
@@ -29,6 +31,7 @@ pub use hardware::inventory_report;
 pub use hardware::wipe_report;
 pub use identity::DpuCard;
 pub use serve::{SimBmc, serve_bmcs};
+pub use tpm::Attestation;
 pub use vendor_bmc::VendorBmc;
 pub use vendor_faults::{BmcFaults, VendorFaults};
 pub use vendor_power::{BmcView, Power};

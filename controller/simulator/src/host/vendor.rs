@@ -10,7 +10,7 @@ use std::{
 };
 
 use serde_json::{Value, json};
-use tokio::sync::watch;
+use tokio::sync::{broadcast, watch};
 
 use super::{
     described::{link, merge},
@@ -61,10 +61,15 @@ pub(super) struct Vendor {
     pub(super) profile: Profile,
     /// Changes whenever the system begins to boot (true) or is turned off.
     pub(super) power: watch::Sender<bool>,
+    /// The lines that the host prints on its serial port.
+    pub(super) console: broadcast::Sender<&'static str>,
     /// A file, possibly missing, in which a test in another process writes the [`BmcFaults`].
     fault_file: Option<PathBuf>,
     state: Mutex<VendorState>,
 }
+
+/// A slow reader of a console can be this many lines behind.
+const CONSOLE_LINES: usize = 16;
 
 impl Vendor {
     pub(super) fn new(profile: Profile, fault_file: Option<PathBuf>) -> Self {
@@ -104,7 +109,13 @@ impl Vendor {
             staged: Vec::new(),
             bundle_url: None,
         };
-        Self { profile, power: watch::Sender::new(true), fault_file, state: Mutex::new(state) }
+        Self {
+            profile,
+            power: watch::Sender::new(true),
+            console: broadcast::Sender::new(CONSOLE_LINES),
+            fault_file,
+            state: Mutex::new(state),
+        }
     }
 
     pub(super) fn with<T>(&self, change: impl FnOnce(&mut VendorState) -> T) -> T {

@@ -10,7 +10,7 @@ use proto::site::{HostRef, HostRequest, HostSummary, ListHostsRequest, PlannedRe
 use serde::{Deserialize, Serialize};
 use tonic::Code;
 
-use super::harm::harm;
+use super::{harm::harm, leftovers::warn_of_leftovers};
 use crate::{
     connect::Controller,
     failure::Failure,
@@ -136,6 +136,9 @@ impl Plan {
             };
             let refuses = |place: usize| trial.get(place).is_some_and(|one| !one.refusal.is_empty());
             let hit: Vec<_> = self.hosts.iter().enumerate().filter(|(at, _)| !refuses(*at)).map(|(_, it)| it).collect();
+            for host in &hit {
+                warn_of_leftovers(controller, &self.request_for(host.machine_id.clone())).await;
+            }
             let warning = self.announce(controller, &hit, harm.map_or("is requested", |harm| harm.text)).await;
             if !asks {
                 terminal::warn(&warning);

@@ -5,7 +5,7 @@ use std::{path::PathBuf, time::Duration};
 use proto::site::{HostRef, HostRequest, PlannedRequest};
 use rules::Purpose;
 
-use super::{bulk::Plan, harm::harm};
+use super::{bulk::Plan, harm::harm, leftovers::warn_of_leftovers};
 use crate::{
     arguments::pair,
     connect::Controller,
@@ -125,6 +125,7 @@ async fn one(
     let would = if dry_run { "would be " } else { "" };
     let text = format!("{} {would}{said} for {}", request.kind, request.host);
     let (name, kind, withdraw) = (request.host.clone(), request.kind.clone(), request.withdraw);
+    warn_of_leftovers(&mut controller, &request).await;
     if dry_run {
         try_out(&mut controller, request).await?;
         return format.answer(&serde_json::json!({}), |_| text);

@@ -15,6 +15,23 @@ use super::{
     work::work_of_host,
 };
 
+/// Returns the objects that DPF may have for a host. One that was registered counts until DPF says that it is gone.
+fn dpf_objects(record: &fleet::HostRecord) -> Vec<String> {
+    let is_registered = record.finding(&record.host.id, rules::Host::dpf_registration).is_some()
+        || record.actions.iter().any(|line| line.name == "dpf.register");
+    let mut objects = Vec::new();
+    for dpu in &record.dpus {
+        let phase = record.finding(&dpu.id, rules::Dpu::dpf_phase);
+        if phase.map_or(is_registered, |phase| phase.value != "missing") {
+            objects.push(format!("dpudevice/{}", types::dpf::device_name(dpu.id.as_str())));
+        }
+    }
+    if !objects.is_empty() {
+        objects.insert(0, format!("dpunode/{}", types::dpf::node_name(record.host.id.as_str())));
+    }
+    objects
+}
+
 impl SiteService {
     pub(super) fn details_to_proto(
         &self,
@@ -56,6 +73,7 @@ impl SiteService {
             acts: audit_events_to_proto(audit_events),
             work: work_of_host(&record),
             hardware: None,
+            dpf_objects: dpf_objects(&record),
             quarantine_reason: record.host.quarantine.and_then(|quarantine| quarantine.reason).unwrap_or_default(),
         }
     }

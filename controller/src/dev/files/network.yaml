@@ -23,5 +23,6 @@ network:
 infiniband:
   pkey_pool: {first: 0x100, last: 0x7ff}
   waive: [WAIVED]
-# Boots are measured, for alerts only. No firmware is approved yet.
-attestation: {}
+attestation:
+  bundles:
+  - BUNDLE

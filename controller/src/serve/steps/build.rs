@@ -141,13 +141,22 @@ async fn workers(
     if let Some(development) = development {
         redfish = redfish.only_reaching(development.bmcs.iter().cloned());
         development.seed(store).await?;
+        (development.start_tpms)(site);
     }
     let explorer = Explorer::new(site, redfish.clone()).with_settings(config.discovery.clone());
     let management_dhcp = management_dhcp::open(config, site, &explorer).await?;
 
     let redfish = redfish.with_key_store(inputs::bmc_keys(config, store).await?);
     let reconciler = reconciler(config, site, firmware, redfish.clone(), decisions.clone());
-    let consoles = Consoles::new(site, Arc::new(redfish.clone()), config.consoles.clone());
+    let consoles = match development {
+        Some(development) => Consoles::simulated(
+            site,
+            Arc::new(redfish.clone()),
+            config.consoles.clone(),
+            Arc::clone(&development.consoles),
+        ),
+        None => Consoles::new(site, Arc::new(redfish.clone()), config.consoles.clone()),
+    };
     let sensors = config.sensors.enabled.then(|| SensorWatch::new(site, Arc::new(redfish.clone()), config.sensors));
     let notifier = NonZeroU32::new(config.notifications.per_second).map(|rate| Notifier::new(site, rate));
     Ok(Workers { redfish, reconciler, explorer, consoles, decisions, management_dhcp, sensors, notifier })

@@ -58,3 +58,26 @@ async fn a_new_address_gets_the_password_with_the_known_key_or_with_consent() {
         assert_eq!(alert(&rack).await, None, "{url}");
     }
 }
+
+#[tokio::test]
+async fn without_a_known_key_only_a_password_that_the_entry_gives_goes_to_a_new_address() {
+    let first = machine("hpe", 1, true).await;
+    let rack = Rack::of(vec![entry(1, "SN1", first.url())]).await;
+    let mut watch = IdentityWatch::new(&rack.site.app, Arc::new(Redfish::new(&RedfishSettings::default()).unwrap()));
+
+    let second = machine("hpe", 1, true).await;
+    let mut without_login = entry(1, "SN1", second.url());
+    without_login.bmc = Some(proto::site::BmcSpec { url: second.url().into(), ..Default::default() });
+    rack.add(vec![without_login]).await;
+    watch.pass().await.unwrap();
+    assert!(alert(&rack).await.unwrap().contains("`sitectl bmc accept-key host-1"));
+    assert_eq!(second.requests(), 0);
+    let consent = AcceptBmcKeyRequest { machine: "host-1".into(), key: String::new() };
+    rack.site.operators.accept_bmc_key(Request::new(consent)).await.unwrap();
+    watch.pass().await.unwrap();
+    assert!(second.requests() > 0);
+
+    rack.add(vec![entry(1, "SN1", first.url())]).await;
+    watch.pass().await.unwrap();
+    assert_eq!(alert(&rack).await, None);
+}

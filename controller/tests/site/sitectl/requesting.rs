@@ -22,7 +22,10 @@ async fn a_destructive_request_on_a_terminal_needs_the_name() {
         assert!(shown.contains(&format!("Type {word} to go on")) && shown.contains("nothing was done"), "{shown}");
     }
     site.expect(&[("events --kind requested", 0, "no change matches")]).await;
+    assert!(!shown.contains("DPF"), "{shown}");
+    site.expect(&[("host event host-1 dpu.dpf_phase --argument value=ready --argument dpu=host-1-dpu0", 0, "")]).await;
     let shown = site.on_terminal("host request host-1 force_delete --reason scrapped", "host-1").await;
+    assert!(shown.contains("kubectl delete dpunode/node-") && shown.contains(" dpudevice/device-"), "{shown}");
     assert!(shown.contains("force_delete requested for host-1"), "{shown}");
     eventually("the deletion", async || site.json("host list --deleted").await["hosts"][0]["reason"] == "scrapped")
         .await;

@@ -21,9 +21,6 @@ pub(crate) struct RuleEdits {
     pub(crate) wrong_moves: BTreeMap<usize, BTreeSet<String>>,
     /// How many such moves there were since the last rollback.
     pub(crate) wrong_move_count: u32,
-    /// The hosts that were returned to their tenants from decommissioning. The site surveys their firmware only if they
-    /// are added anew.
-    pub(crate) half_decommissioned: BTreeSet<usize>,
     /// The hosts that have left the site because of an edit.
     pub(crate) lost_hosts: BTreeSet<usize>,
 }

@@ -8,7 +8,7 @@ use store::{BmcKey, StoreError};
 use types::Timestamp;
 
 use crate::{
-    bmc_identity::{consent_to_plain_http, note_new_key},
+    bmc_identity::{consent_to_move, note_new_key},
     bmc_keys::machines_of,
     ops::{
         caller::{Caller, Permission},
@@ -60,8 +60,8 @@ impl Operations {
         let (id, name, bmc) = found.ok_or_else(unknown)?;
         let refused = |why: &str| OpError::FailedPrecondition(format!("the BMC of {name} {why}"));
         let mut tx = self.begin_even_if_paused(caller).await?;
-        if wanted.is_none() && consent_to_plain_http(&mut tx, &record, id, Timestamp::now()).await? {
-            tx.describe(format!("agreed that the BMC of {name} gets its password over plain HTTP"));
+        if wanted.is_none() && consent_to_move(&mut tx, &record, id, Timestamp::now()).await? {
+            tx.describe(format!("agreed that the BMC of {name} gets its password at its new address"));
             tx.commit().await?;
             let url = bmc.origin().unwrap_or_default();
             return Ok(site::BmcKey { machine: name.to_owned(), url, ..site::BmcKey::default() });
