@@ -15,7 +15,7 @@ use fleet::{
 use rules::{Purpose, RuleSet, StatePath, UpdatePhase, UploadStatus};
 
 use super::{
-    step::{SentFiles, UpdateStep},
+    step::{DpuUpdate, SentFiles, UpdateStep},
     version_order::order,
 };
 
@@ -55,19 +55,27 @@ pub(crate) fn follow(standing: &mut Standing, record: &HostRecord, rules: &RuleS
     if is_in_failed_state || has_refusal(standing, record) {
         for trial in standing.trials.iter_mut().filter(|trial| has_its_turn(&trial.target)) {
             standing.failed.insert(trial.key());
-            // The failure of a DPU may be that of another component, or of its image.
-            if !trial.target.of_dpu && !trial.target.file.is_empty() {
+            if is_to_blame(&trial.target, record) {
                 trial.stage = TrialStage::Refused;
             }
         }
     }
 }
 
+/// True if a failed update has failed to install this file. A DPU's may have failed at its image or another component.
+fn is_to_blame(target: &FirmwareTarget, record: &HostRecord) -> bool {
+    if !target.of_dpu {
+        return !target.file.is_empty();
+    }
+    let mut updates = record.dpus.iter().filter_map(|dpu| DpuUpdate::FINDING.read_for(record, &dpu.id).ok()??.value);
+    updates.any(|update| update.phase == UpdatePhase::Failed && update.target.as_ref() == Some(target))
+}
+
 /// Begins a trial for each file that was sent since the last survey. It replaces an earlier one of its component.
 fn follow_sent_files(standing: &mut Standing, record: &HostRecord) {
     for machine in record.machines() {
         for sent in SentFiles::since(standing.read_at, record, machine).files {
-            let is_known = standing.trials.iter().any(|trial| trial.target == sent.target && trial.sent_at == sent.at);
+            let is_known = standing.trials.iter().any(|trial| trial.target == sent.target && trial.sent_at >= sent.at);
             let component = standing.installed.iter().find(|one| one.target().is_for_same_component(&sent.target));
             if !is_known && let Some(component) = component {
                 standing.trials.retain(|trial| !trial.target.is_for_same_component(&sent.target));
