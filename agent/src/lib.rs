@@ -46,7 +46,7 @@ mod state;
 pub use agent::{Agent, AgentError, Inspected, Pass, capture, inspect_installation};
 pub use config::{ConfigFault, LogFormat, Settings};
 pub use health::{PREVENT_ALLOCATIONS, PREVENT_HOST_STATE_CHANGES, Probe};
-pub use program::Program;
+pub use program::{Program, ProgramStatus};
 pub use state::{LastResponse, MAX_FILE_BYTES, Runs, StateDirLock, StatusFile};
 
 #[cfg(test)]

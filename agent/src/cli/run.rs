@@ -71,7 +71,7 @@ async fn passes(settings: Settings, program: Program) -> anyhow::Result<ExitCode
                 _ = terminate.recv() => break,
                 _ = interrupt.recv() => break,
                 successor = agent.upgrade(&mut pass) => if let Some(mut successor) = successor {
-                    return Err(successor.exec()).context("the new build of the agent cannot be started");
+                    return Err(successor.exec()).context("the next build of the agent cannot be started");
                 },
             }
         }
@@ -87,6 +87,7 @@ async fn passes(settings: Settings, program: Program) -> anyhow::Result<ExitCode
         }
     }
     notify(&[NotifyState::Stopping]);
+    agent.stop();
     tracing::info!("stopped; the DPU keeps running its configuration");
     Ok(ExitCode::SUCCESS)
 }

@@ -5,7 +5,7 @@ use std::{
     process::ExitCode,
 };
 
-use agent::{Settings, StateDirLock, StatusFile};
+use agent::{ProgramStatus, Settings, StateDirLock, StatusFile};
 use anyhow::Context as _;
 use clap::Args;
 use serde::Serialize;
@@ -20,6 +20,7 @@ struct AgentStatus {
     agent_runs: bool,
     #[serde(flatten)]
     status: StatusFile,
+    program: ProgramStatus,
 }
 
 /// Options of `status`.
@@ -38,7 +39,7 @@ impl Status {
             .with_context(|| format!("no status in {} (has the agent run?)", settings.state_dir.display()))?;
         let agent_runs = StateDirLock::is_taken(&settings.state_dir)
             .with_context(|| format!("cannot read {}", settings.state_dir.display()))?;
-        let known = AgentStatus { agent_runs, status };
+        let known = AgentStatus { agent_runs, status, program: ProgramStatus::read(settings) };
         let mut out = io::stdout().lock();
         match self.output {
             Format::Json => write_json(&mut out, &known)?,
@@ -70,6 +71,17 @@ fn print(known: &AgentStatus, out: &mut impl Write) -> io::Result<()> {
     )?;
     if let Some(stream) = &status.stream {
         writeln!(out, "stream      {}", one_line(stream))?;
+    }
+    if let Some(installed) = &known.program.installed {
+        writeln!(out, "installed   {}", one_line(installed))?;
+    }
+    if let Some(build) = &known.program.build {
+        let probation = if known.program.is_on_probation { ", on probation" } else { "" };
+        writeln!(
+            out,
+            "build       {:.12} of a rollout runs in place of the installed agent{probation}",
+            one_line(build)
+        )?;
     }
     if let Some(error) = &status.error {
         writeln!(out, "error       {}", one_line(error))?;

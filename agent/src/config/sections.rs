@@ -155,15 +155,15 @@ pub struct DhcpSection {
     pub stop: CommandPrefix,
     /// Exits with 0 while the server runs; empty: not checked.
     pub status: CommandPrefix,
-    /// Name servers handed to the host.
+    /// Name servers handed to the host, instead of the site file's.
     pub nameservers: Vec<Ipv4Addr>,
-    /// Time servers handed to the host.
+    /// Time servers handed to the host, instead of the site file's.
     pub ntp_servers: Vec<Ipv4Addr>,
     /// Server that the host boots from.
     pub provisioning_server: Option<Ipv4Addr>,
     /// Whether the host is told its IPv6 addresses, by router advertisements and DHCPv6.
     pub ipv6: bool,
-    /// Name servers handed to the host by DHCPv6.
+    /// Name servers handed to the host by DHCPv6, instead of the site file's.
     pub ipv6_nameservers: Vec<Ipv6Addr>,
     /// Directory of Kea's hook libraries, as Kea sees it; absent: Kea identifies a host by its MAC address, not by its
     /// port.
@@ -251,14 +251,25 @@ pub struct UpdatesSection {
     pub agent: bool,
     /// Whether it uses the controller's templates. It never does if `templates.dir` is set.
     pub templates: bool,
-    /// Time within which a new build has to report.
+    /// Whether it calls the site file's `network.controllers`, instead of only `controller`.
+    pub controllers: bool,
+    /// Time within which a new build has to report, on trial and on probation.
     #[serde(rename = "trial_secs", deserialize_with = "seconds")]
     pub trial: Duration,
+    /// Time for which a new build has to report without a restart, until its probation is over.
+    #[serde(rename = "probation_secs", deserialize_with = "seconds_or_none")]
+    pub probation: Duration,
 }
 
 impl Default for UpdatesSection {
     fn default() -> Self {
-        Self { agent: true, templates: true, trial: Duration::from_secs(180) }
+        Self {
+            agent: true,
+            templates: true,
+            controllers: true,
+            trial: Duration::from_secs(180),
+            probation: Duration::from_secs(300),
+        }
     }
 }
 

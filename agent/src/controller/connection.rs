@@ -22,7 +22,7 @@ use super::{
 use crate::{
     Settings,
     config::{RpcSection, TlsSection},
-    state::modified,
+    state::{KnownControllers, modified},
 };
 
 /// The client of the site controller.
@@ -68,8 +68,7 @@ pub(super) enum ConnectFault {
 
 impl Controller {
     pub(super) fn new(settings: &Settings) -> Self {
-        let Settings { controller, tls, rpc, .. } = settings.clone();
-        Self::at(controller, tls, rpc, settings.period.pass)
+        Self::at(known_addresses(settings), settings.tls.clone(), settings.rpc.clone(), settings.period.pass)
     }
 
     /// The client of an agent that calls once in each `period`.
@@ -156,9 +155,39 @@ impl Controller {
         }
     }
 
+    /// Replaces the addresses. The next call goes to `first`.
+    pub(super) fn turn_to(&mut self, first: String, mut others: Vec<String>) {
+        if first != self.settings.address() {
+            self.connection = None;
+        }
+        others.retain(|address| *address != first);
+        others.insert(0, first);
+        self.settings.addresses = others.into();
+    }
+
     pub(super) fn call_limit(&self) -> Duration {
         self.settings.call_limit()
     }
+}
+
+/// Returns the addresses in the order in which they are tried: the site's, its former ones, and the DPU's own.
+pub(super) fn known_addresses(settings: &Settings) -> Vec<String> {
+    if !settings.updates.controllers {
+        return settings.controller.clone();
+    }
+    let known = KnownControllers::read(&settings.state_dir);
+    let mut addresses = or_own(&known.current, settings).to_vec();
+    for address in known.former.iter().chain(&settings.controller) {
+        if !addresses.contains(address) {
+            addresses.push(address.clone());
+        }
+    }
+    addresses
+}
+
+/// Returns the addresses that the site names, or the DPU's own if it names none.
+pub(super) fn or_own<'a>(named: &'a [String], settings: &'a Settings) -> &'a [String] {
+    if named.is_empty() { &settings.controller } else { named }
 }
 
 pub(super) fn may_be_transport(status: &Status) -> bool {

@@ -11,6 +11,7 @@ mod extension_services;
 mod fabric_link;
 mod fetch;
 mod relay;
+mod relocation;
 mod renewal;
 mod report;
 mod retry;

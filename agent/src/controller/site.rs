@@ -10,6 +10,7 @@ use super::{
     connection::Controller,
     fetch::{Instruction, Isolation, Response},
     relay::BootRelay,
+    relocation::Relocation,
     renewal::Renewal,
     report::Report,
     sentry::Sentry,
@@ -27,12 +28,15 @@ pub(crate) struct Site {
     id: MachineId,
     isolation: Isolation,
     renewal: Renewal,
+    relocation: Relocation,
     subscription: Subscription,
     response: LastResponse,
     /// The last fetch got no connection, although the certificate is valid.
     is_shut_out: bool,
     report_failure: Option<String>,
     has_reported: bool,
+    /// The last poll has brought a configuration.
+    has_config: bool,
 }
 
 /// What a pass learns from the site.
@@ -49,11 +53,13 @@ impl Site {
             id: settings.machine_id.clone(),
             isolation: Isolation::new(settings.period.isolate_after),
             renewal: Renewal::new(settings.machine_id.clone()),
+            relocation: Relocation::new(settings),
             subscription: Subscription::new(settings.rpc.notifications),
             response: LastResponse::default(),
             is_shut_out: false,
             report_failure: None,
             has_reported: false,
+            has_config: false,
         }
     }
 
@@ -102,8 +108,27 @@ impl Site {
         self.has_reported
     }
 
+    /// Whether the last pass has got a configuration, and the controller has taken its report.
+    pub(crate) fn is_in_contact(&self) -> bool {
+        self.has_config && self.report_failure.is_none()
+    }
+
+    /// Turns to the addresses that the site names, if that is due. Returns true if the next pass is due at once.
+    pub(crate) async fn relocate(&mut self, settings: &Settings, runs: Option<&Marker>) -> bool {
+        self.relocation.carry_out(&mut self.controller, settings, runs).await
+    }
+
+    /// Returns why this DPU calls a former address of the controller.
+    pub(crate) fn address_error(&self) -> Option<&str> {
+        self.relocation.error()
+    }
+
     /// What a response means.
     fn take(&mut self, response: Response, enrolled: Result<(), String>) -> Fetched {
+        self.has_config = matches!(response, Response::Config(_));
+        if let Response::Config(config) = &response {
+            self.relocation.follow(config);
+        }
         let (answer, reachable) = match &response {
             Response::Config(config) => (format!("run {}", config.managed_host_config_version), true),
             Response::NotFound => ("this DPU is not known here (NotFound)".to_owned(), true),
@@ -216,8 +241,9 @@ impl Site {
         !former.includes(SystemTime::now())
     }
 
-    /// Makes the next pass attempt the renewal.
+    /// Makes the next pass attempt the renewal, and try the site's addresses.
     pub(crate) fn retry_now(&mut self) {
         self.renewal.retry_now();
+        self.relocation.retry_now();
     }
 }

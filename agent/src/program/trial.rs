@@ -7,7 +7,10 @@ use std::{
 };
 
 use super::{Program, Successor};
-use crate::{Settings, state::Builds};
+use crate::{
+    Settings,
+    state::{Build, Builds},
+};
 
 /// Set for a build on trial.
 const ON_TRIAL: &str = "DPU_AGENT_ON_TRIAL";
@@ -29,20 +32,27 @@ impl Program {
         let mut child = tokio::process::Command::from(self.command(&build.digest, state_dir));
         child.env(ON_TRIAL, "1").env_remove("NOTIFY_SOCKET").kill_on_drop(true);
         let swapped = match run_child(&mut child, limit).await {
-            Some(Ok(status)) if status.code() == Some(Self::HAS_REPORTED.into()) => {
-                let current = Some(build.clone()).filter(|build| build.digest != self.installed);
-                let previous = Builds::read(state_dir).current.filter(|_| current.is_some());
-                let builds = Builds { current, previous, starts: 1, failed: None };
-                builds
-                    .write(state_dir)
-                    .map_err(|error| format!("it cannot be recorded in the state directory: {error}"))
-            }
+            Some(Ok(status)) if status.code() == Some(Self::HAS_REPORTED.into()) => self
+                .after_swap(build, Builds::read(state_dir))
+                .write(state_dir)
+                .map_err(|error| format!("it cannot be recorded in the state directory: {error}")),
             Some(Ok(status)) => Err(format!("it has ended without a report ({status})")),
             Some(Err(error)) => Err(format!("it cannot be started: {error}")),
             None => Err(format!("it has not reported within {} s", limit.as_secs_f32())),
         };
         swapped.map_err(|reason| self.give_up(build, reason, state_dir)).ok()?;
         Some(self.command(&build.digest, state_dir))
+    }
+
+    /// Returns the record in which `build` is the current one.
+    fn after_swap(&self, build: &Build, before: Builds) -> Builds {
+        if build.digest == self.installed {
+            return Builds::default();
+        }
+        // A build that is itself on probation is no way back.
+        let previous = if self.probation.is_some() { before.previous } else { before.current };
+        let previous = previous.filter(|previous| previous.digest != build.digest);
+        Builds { current: Some(build.clone()), previous, starts: 1, failed: None }
     }
 }
 

@@ -25,13 +25,13 @@ pub(crate) fn program(dpu: &Dpu, arguments: &[&str]) -> Command {
     command
 }
 
-async fn output(dpu: &Dpu, arguments: &[&str]) -> (i32, String, String) {
+pub(crate) async fn output(dpu: &Dpu, arguments: &[&str]) -> (i32, String, String) {
     let output = program(dpu, arguments).output().await.unwrap();
     let text = |bytes| String::from_utf8(bytes).unwrap();
     (output.status.code().unwrap(), text(output.stdout), text(output.stderr))
 }
 
-fn signal(child: &Child, signal: Signal) {
+pub(crate) fn signal(child: &Child, signal: Signal) {
     let id = child.id().and_then(|id| Pid::from_raw(id.try_into().unwrap())).unwrap();
     kill_process(id, signal).unwrap();
 }

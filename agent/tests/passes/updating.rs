@@ -5,14 +5,16 @@ use std::{fs, process::Stdio};
 use agent::render::Templates;
 use prost::Message as _;
 use proto::forge::{DpuSoftware, ManagedHostNetworkConfigResponse, RunningSoftware, TemplateFile, TemplateSet};
+use rustix::process::Signal;
 use serde_json::json;
 use sha2::{Digest as _, Sha256};
 use testbed::real::ScriptedController;
 use tokio::process::Child;
+use tonic::Code;
 
 use crate::{
     answers::answer,
-    process::{program, until},
+    process::{output, program, signal, until},
     sim::{Dpu, new_dpu},
 };
 
@@ -20,7 +22,7 @@ fn sha256(bytes: &[u8]) -> String {
     format!("{:x}", Sha256::digest(bytes))
 }
 
-fn with(number: u8, software: DpuSoftware) -> ManagedHostNetworkConfigResponse {
+pub(crate) fn with(number: u8, software: DpuSoftware) -> ManagedHostNetworkConfigResponse {
     ManagedHostNetworkConfigResponse {
         software: Some(DpuSoftware { number: number.into(), ..software }),
         ..answer(number)
@@ -28,7 +30,7 @@ fn with(number: u8, software: DpuSoftware) -> ManagedHostNetworkConfigResponse {
 }
 
 /// The shipped template of bridged networks, with a line at its end.
-fn templates(line: &str) -> DpuSoftware {
+pub(crate) fn templates(line: &str) -> DpuSoftware {
     let (name, text) = Templates::shipped().find(|(name, _)| *name == "nvue/etv.nv.j2").unwrap();
     let set = TemplateSet { files: vec![TemplateFile { name: name.into(), text: format!("{text}\n[]\n{line}\n") }] };
     DpuSoftware { templates_sha256: sha256(&set.encode_to_vec()), templates: Some(set), ..DpuSoftware::default() }
@@ -139,7 +141,8 @@ async fn a_build_that_does_not_report_gives_way_to_its_predecessor() {
 
 #[tokio::test]
 async fn a_build_that_fails_at_later_starts_is_given_up_without_the_controller() {
-    let (controller, dpu) = new_dpu();
+    let (controller, mut dpu) = new_dpu();
+    dpu.configure(&json!({ "updates": { "probation_secs": 0 } }));
     let new = build(&controller, &dpu.placed("[ ! -e {dpu}/broken ] || exit 1"));
     controller.wants(with(1, new.clone()));
     let mut agent = start(&dpu);
@@ -154,4 +157,85 @@ async fn a_build_that_fails_at_later_starts_is_given_up_without_the_controller()
     let _agent = start(&dpu);
     steadily(&controller, "the installed agent", |runs| runs.is_installed && runs.agent_error.contains("3 times"))
         .await;
+}
+
+/// Serves a build that calls `url` after its trial, and bears hardly any silence.
+fn impatient_build(controller: &ScriptedController, dpu: &Dpu, url: &str) -> DpuSoftware {
+    let mut config = dpu.config.clone();
+    config["controller"] = url.into();
+    config["updates"] = json!({ "trial_secs": 0.2, "probation_secs": 3600 });
+    dpu.write("later.toml", &toml::to_string(&config).unwrap());
+    build(controller, &dpu.placed(r#"[ -n "$DPU_AGENT_ON_TRIAL" ] || set -- --config {dpu}/later.toml run"#))
+}
+
+#[tokio::test]
+async fn a_build_that_falls_silent_after_its_trial_gives_way_to_the_last_proven_one() {
+    let (controller, mut dpu) = new_dpu();
+    dpu.configure(&json!({ "updates": { "probation_secs": 0 } }));
+    let proven = build(&controller, "");
+    controller.wants(with(1, proven.clone()));
+    let _agent = start(&dpu);
+    steadily(&controller, "the first build", |runs| runs.agent_sha256 == proven.agent_sha256).await;
+
+    let unreachable = ScriptedController::start();
+    unreachable.fails(Code::Unavailable);
+    controller.wants(with(1, impatient_build(&controller, &dpu, &unreachable.url())));
+    let is_back = |runs: &RunningSoftware| {
+        runs.agent_sha256 == proven.agent_sha256 && runs.agent_error.contains("of its probation")
+    };
+    steadily(&controller, "the first build again", is_back).await;
+}
+
+#[tokio::test]
+async fn an_outage_of_the_controller_condemns_no_build() {
+    let (controller, dpu) = new_dpu();
+    let new = impatient_build(&controller, &dpu, &controller.url());
+    let is_new = |runs: &RunningSoftware| runs.agent_sha256 == new.agent_sha256;
+    controller.wants(with(1, new.clone()));
+    let _agent = start(&dpu);
+    steadily(&controller, "the new build", is_new).await;
+
+    controller.fails(Code::Unavailable);
+    until("the build to be forgotten", || !dpu.read("state/builds.json").unwrap().contains(&new.agent_sha256)).await;
+    controller.wants(with(1, new.clone()));
+    steadily(&controller, "its second chance", is_new).await;
+}
+
+#[tokio::test]
+async fn crashes_on_probation_count_in_spite_of_reports_and_an_orderly_stop_does_not() {
+    let (controller, mut dpu) = new_dpu();
+    dpu.configure(&json!({ "updates": { "probation_secs": 3600 } }));
+    let new = build(&controller, "");
+    controller.wants(with(1, new.clone()));
+    for end in [Signal::KILL, Signal::TERM, Signal::KILL, Signal::KILL] {
+        let mut agent = start(&dpu);
+        steadily(&controller, "the new build", |runs| runs.agent_sha256 == new.agent_sha256).await;
+        signal(&agent, end);
+        agent.wait().await.unwrap();
+    }
+    let (_, status, _) = output(&dpu, &["status"]).await;
+    let build = format!("{:.12} of a rollout runs in place of the installed agent, on probation", new.agent_sha256);
+    assert!(status.contains(&build) && status.contains(concat!("installed   ", env!("CARGO_PKG_VERSION"))), "{status}");
+
+    let _agent = start(&dpu);
+    let is_back = |runs: &RunningSoftware| runs.is_installed && runs.agent_error.contains("ending its probation");
+    steadily(&controller, "the installed agent", is_back).await;
+}
+
+#[tokio::test]
+async fn neither_a_change_nor_a_rollback_waits_for_a_trial_that_hangs() {
+    let (controller, mut dpu) = new_dpu();
+    dpu.configure(&json!({ "updates": { "trial_secs": 3600 } }));
+    let hanging = build(&controller, &dpu.placed("echo >> {dpu}/trials; exec sleep 600"));
+    let trials = || dpu.read("trials").unwrap_or_default().lines().count();
+    controller.wants(with(1, hanging.clone()));
+    let _agent = start(&dpu);
+    until("the trial", || trials() == 1).await;
+
+    controller.wants(with(2, hanging));
+    until("the next trial", || trials() == 2).await;
+    assert!(dpu.runs(2));
+
+    controller.wants(answer(2));
+    steadily(&controller, "the installed agent", |runs| runs.is_installed && runs.agent_error.is_empty()).await;
 }

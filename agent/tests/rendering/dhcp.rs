@@ -32,7 +32,7 @@ fn environment(server: DhcpServer, ntp_servers: &[&str]) -> Environment {
 
 fn rendered(response: &ManagedHostNetworkConfigResponse, environment: &Environment) -> Dhcp {
     let config = NetworkConfig::try_from(response).unwrap();
-    render::files(&config, environment, &Templates::embedded().unwrap()).unwrap().dhcp
+    super::responses::lossless(&config, environment).dhcp
 }
 
 fn served(response: &ManagedHostNetworkConfigResponse, server: DhcpServer) -> DhcpFiles {
@@ -398,4 +398,23 @@ fn the_options_of_the_response_win_over_the_settings() {
         { "name": "preference", "data": "0", "always-send": true },
     ]);
     assert_eq!(kea["Dhcp6"]["option-data"], options);
+}
+
+#[test]
+fn the_site_files_servers_count_where_the_settings_name_none() {
+    let mut response = response("fnn_dual_stack");
+    let servers = json!({ "nameservers": ["192.0.2.53", "2001:db8::53"], "ntp_servers": ["192.0.2.123"] });
+    response.servers = serde_json::from_value(servers).unwrap();
+    for server in [DhcpServer::Kea, DhcpServer::Dhcpd, DhcpServer::Nico] {
+        let own = served(&response, server).config;
+        assert!(own.contains("10.1.1.1") && !own.contains("192.0.2.53") && !own.contains("192.0.2.123"), "{own}");
+
+        let mut environment = environment(server, &[]);
+        environment.dhcp.nameservers.clear();
+        environment.dhcp.ipv6 = server != DhcpServer::Nico;
+        let dhcp = rendered(&response, &environment);
+        let files = dhcp.files().unwrap();
+        assert!(files.config.contains("192.0.2.53") && files.config.contains("192.0.2.123"), "{}", files.config);
+        assert_eq!(files.beside[0].text.contains("2001:db8::53"), environment.dhcp.ipv6);
+    }
 }

@@ -115,13 +115,28 @@ impl DpuInstaller {
     /// # Errors
     /// If the template fails, or the text is too long.
     pub fn bf_cfg(&self, installation: &Installation<'_>, now: Timestamp) -> Result<String, String> {
+        self.bf_cfg_calling(&[], installation, now)
+    }
+
+    /// Returns the text for a DPU that calls the site's `controllers`, unless `agent_config` names its own.
+    pub(crate) fn bf_cfg_calling(
+        &self,
+        controllers: &[String],
+        installation: &Installation<'_>,
+        now: Timestamp,
+    ) -> Result<String, String> {
+        let mut agent_config = format!("machine_id = \"{}\"\n", installation.machine_id);
+        if !DpuInstall::agent_config_sets(&self.agent_config, "controller") {
+            agent_config += &format!("controller = {}\n", serde_json::json!(controllers));
+        }
+        agent_config += &self.agent_config;
         let nvconfig: Vec<_> = self.files.nvconfig.iter().map(|(name, value)| format!("{name}={value}")).collect();
         let values = context! {
             name => installation.name,
             machine_id => installation.machine_id,
             installation_id => installation.id,
             token => installation.token,
-            agent_config => format!("machine_id = \"{}\"\n{}", installation.machine_id, self.agent_config),
+            agent_config => agent_config,
             ca => self.ca.as_str(),
             authorized_keys => self.authorized_keys.as_str(),
             script => self.script.as_str(),
@@ -161,4 +176,41 @@ fn check_file(path: &Path, format: Option<(&str, &str)>) -> io::Result<()> {
 
 fn unreadable(key: &str, path: &Path, error: &io::Error) -> String {
     format!("dpu_install.{key}: cannot use {}: {error}", path.display())
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+
+    use super::*;
+
+    const TLS: &str = "[tls]\nca = '/etc/dpu-agent/ca.pem'\ntoken_file = '/var/lib/dpu-agent/token'\n";
+
+    #[test]
+    fn a_new_dpu_calls_the_sites_controllers_unless_its_file_names_one() {
+        let dir = tempfile::tempdir().unwrap();
+        let write = |name: &str, text: &str| {
+            fs::write(dir.path().join(name), text).unwrap();
+            dir.path().join(name)
+        };
+        write(BF_CFG.0, "{{ agent_config }}");
+        for (own, expected) in [
+            ("", r#"controller = ["https://site:1"]"#),
+            ("controller = 'https://own:1'", "controller = 'https://own:1'"),
+        ] {
+            let files = serde_json::json!({
+                "bundle": write("bfb", "Bf"),
+                "hbn_image": write("tar", "image"),
+                "hbn_configs": write("zip", "PK"),
+                "agent_package": write("deb", "!<arch>"),
+                "agent_config": write("agent.toml", &format!("{own}\n{TLS}")),
+                "templates": dir.path(),
+            });
+            let files: DpuInstall = serde_json::from_value(files).unwrap();
+            let installer = DpuInstaller::open(&files, "http://boot", "", VirtualFunctions::default()).unwrap();
+            let installation = Installation { name: "dpu", machine_id: "id", id: "id", token: "token" };
+            let text = installer.bf_cfg_calling(&["https://site:1".into()], &installation, Timestamp::now()).unwrap();
+            assert_eq!(Vec::from_iter(text.lines().filter(|line| line.starts_with("controller"))), [expected]);
+        }
+    }
 }

@@ -87,7 +87,7 @@ pub(super) async fn check_with(
     }
     let network = file.flatten().and_then(|file| file.network.as_ref());
     found.extend(boot_service::check(config, network).into_iter().map(|checked| ("boot", checked)));
-    found.extend(fit::check(config));
+    found.extend(fit::check(config, &file.flatten().map(|file| file.servers.clone()).unwrap_or_default()));
     found.extend(services::check(config).await);
     found.extend(management_dhcp::check(config, file.flatten().and_then(|file| file.network.as_ref())).await);
     let inspected = database(config, file.flatten()).await;

@@ -1,8 +1,9 @@
-//! Whether the parts of a configuration fit each other, for `check-config`. A part that cannot be read is named elsewhere.
+//! Whether the parts of a configuration fit each other, for `check-config` and plans.
+//! A part that cannot be read is named elsewhere.
 
 use std::{path::Path, process::Command};
 
-use fleet::{Config, config::DpuInstall};
+use fleet::{Config, config::DpuInstall, network::SiteServers};
 use rustls::{
     client::verify_server_name,
     pki_types::{CertificateDer, ServerName, pem::PemObject as _},
@@ -14,14 +15,63 @@ use super::{checked::Checked, error::ServeError};
 /// What the examples have in place of a site's values.
 const PLACEHOLDERS: [&str; 3] = ["192.0.2.", "example.net", "controller.example"];
 
-pub(super) fn check(config: &Config) -> Vec<(&'static str, Checked)> {
+pub(super) fn check(config: &Config, servers: &SiteServers) -> Vec<(&'static str, Checked)> {
     let mut found = Vec::new();
     if let Some(boot) = &config.boot {
         let host = boot.controller_url.as_ref().unwrap_or(&boot.url).host();
         found.extend(unnamed(config, host, "discovery images").map(|fault| ("boot", wrong(fault))));
     }
     found.extend(config.dpu_install.iter().flat_map(|files| of_dpus(config, files)).map(|one| ("dpu_install", one)));
+    match check_servers(config, servers) {
+        Ok(warnings) => found.extend(warnings.into_iter().map(|warning| ("site_file", Checked::Warning(warning)))),
+        Err(fault) => found.push(("dpu_install", wrong(fault))),
+    }
     found
+}
+
+/// Returns the warnings about the site file's servers. It fails if new DPUs would know no controller.
+pub(super) fn check_servers(config: &Config, servers: &SiteServers) -> Result<Vec<String>, String> {
+    let mut warnings = refusals_by_dpus(config, &servers.controllers);
+    let mut overrides = |setting: &str, key: &str| warnings.push(format!("{setting} comes before `network.{key}`"));
+    if let Some(dhcp) = &config.management_dhcp {
+        if !dhcp.dns_servers.is_empty() && !servers.nameservers.is_empty() {
+            overrides("for BMCs and DPUs, `management_dhcp.dns_servers`", "nameservers");
+        }
+        if !dhcp.ntp_servers.is_empty() && !servers.ntp_servers.is_empty() {
+            overrides("for BMCs and DPUs, `management_dhcp.ntp_servers`", "ntp_servers");
+        }
+    }
+    if let Some(files) = &config.dpu_install
+        && let Ok(text) = files.read_agent_config()
+    {
+        let file = files.agent_config.display();
+        if servers.controllers.is_empty() && !DpuInstall::agent_config_sets(&text, "controller") {
+            return Err(format!("new DPUs need `controller` in {file}, until `network.controllers` is rolled out"));
+        }
+        for (own, key, is_named) in [
+            ("controller", "controllers", !servers.controllers.is_empty()),
+            ("dhcp.nameservers", "nameservers", !servers.nameservers.is_empty()),
+            ("dhcp.ntp_servers", "ntp_servers", !servers.ntp_servers.is_empty()),
+        ] {
+            if is_named && DpuInstall::agent_config_sets(&text, own) {
+                overrides(&format!("on new DPUs, `{own}` in {file}"), key);
+            }
+        }
+    }
+    Ok(warnings)
+}
+
+/// Says why DPUs would refuse this controller at all of these URLs. Each standby has a certificate of its own.
+fn refusals_by_dpus(config: &Config, controllers: &[String]) -> Vec<String> {
+    let scheme = if config.tls.is_some() { "https" } else { "http" };
+    let refusal = |text: &String| {
+        let url = bmc::Url::parse(text).ok()?;
+        if url.scheme() != scheme {
+            return Some(format!("DPUs call {text}, but this controller serves {scheme}://"));
+        }
+        unnamed(config, url.host_str()?, "DPUs")
+    };
+    controllers.iter().map(refusal).collect::<Option<_>>().unwrap_or_default()
 }
 
 fn wrong(fault: String) -> Checked {

@@ -12,10 +12,11 @@ use super::{error::ServeError, site_input::SiteInput};
 /// A new site is refused here for ambiguous values, before its database is created.
 pub(super) async fn read_site_file(config: &Config) -> Result<Option<SiteInput>, ServeError> {
     let Some(path) = config.site_file.clone() else { return Ok(None) };
-    let read = tokio::task::spawn_blocking(move || SiteFile::read_with_ambiguities(&path)).await;
-    match read.map_err(|error| ServeError::Server(error.to_string()))?.map_err(ServeError::SiteFile)? {
-        (_, Some(ambiguities)) if config.new_site => Err(ServeError::SiteFile(ambiguities)),
-        (file, ambiguities) => Ok(Some(SiteInput { file, ambiguities })),
+    let read = tokio::task::spawn_blocking(move || SiteFile::read_whole(&path)).await;
+    let whole = read.map_err(|error| ServeError::Server(error.to_string()))?.map_err(ServeError::SiteFile)?;
+    match whole.ambiguities {
+        Some(ambiguities) if config.new_site => Err(ServeError::SiteFile(ambiguities)),
+        ambiguities => Ok(Some(SiteInput { file: whole.file, servers: whole.servers, ambiguities })),
     }
 }
 

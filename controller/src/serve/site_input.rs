@@ -3,6 +3,7 @@
 use std::ops::Deref;
 
 use app::{SiteFile, SiteFileError};
+use fleet::network::SiteServers;
 use store::{Store, StoreError};
 
 /// The ambiguous values that the site had before they were refused; one a line.
@@ -11,6 +12,7 @@ const TOLERATED: &str = "tolerated ambiguous values";
 /// A site file with its ambiguous values.
 pub(crate) struct SiteInput {
     pub(super) file: SiteFile,
+    pub(super) servers: SiteServers,
     pub(super) ambiguities: Option<SiteFileError>,
 }
 

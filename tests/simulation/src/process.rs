@@ -241,12 +241,6 @@ impl Process {
         }
     }
 
-    /// Somebody removes the record of builds, so that the installed program runs after the next start.
-    pub(crate) fn forget_builds(&mut self) -> Result<()> {
-        self.build = Build::INSTALLED;
-        Ok(fs::remove_file(self.settings.state_dir.join("builds.json"))?)
-    }
-
     pub(crate) fn kill(&mut self) {
         self.stage = Stage::Dead;
         self.trial = None;

@@ -15,6 +15,8 @@ mod size;
 mod versions;
 mod walls;
 
+use std::net::IpAddr;
+
 use proto::forge::{ManagedHostNetworkConfigResponse, VpcIsolationBehaviorType};
 use traffic::Walls;
 
@@ -66,9 +68,7 @@ impl TryFrom<&ManagedHostNetworkConfigResponse> for NetworkConfig {
         }
         let Interfaces { ports, admin, security_groups } = Interfaces::parse(message, scope)?;
         let list = |field: &str, texts: &[String]| networks(field, texts.iter().map(String::as_str));
-        let ntp_servers = message.ntp_servers.iter().filter(|_| !scope.quarantined).enumerate();
-        let ntp_servers =
-            ntp_servers.map(|(at, text)| field::parse(format_args!("ntp_servers[{at}]"), text, "an IP address"));
+        let site = message.servers.clone().unwrap_or_default();
         let preference = |number: u32| {
             u8::try_from(number)
                 .map_err(|_| fault("dhcpv6_server_preference", format_args!("is {number}, not 0 to 255")))
@@ -100,7 +100,9 @@ impl TryFrom<&ManagedHostNetworkConfigResponse> for NetworkConfig {
                 Some(id) => option_text("host_interface_id", id)?,
                 None => None,
             },
-            ntp_servers: ntp_servers.collect::<Result<_, _>>()?,
+            ntp_servers: servers("ntp_servers", &message.ntp_servers, scope)?,
+            site_nameservers: servers("servers.nameservers", &site.nameservers, scope)?,
+            site_ntp_servers: servers("servers.ntp_servers", &site.ntp_servers, scope)?,
             dhcpv6_preference: message.dhcpv6_server_preference.map(preference).transpose()?,
             min_links: usize::try_from(message.min_dpu_functioning_links.unwrap_or(2)).unwrap_or(usize::MAX),
             host_route_limit: message.safeguards.map(|site| site.max_host_routes).filter(|limit| *limit > 0),
@@ -119,6 +121,18 @@ impl NetworkConfig {
     pub(crate) fn profile_of<'a>(&'a self, port: &'a Port) -> Option<&'a RoutingProfile> {
         port.vpc_profile.as_ref().or(self.routing.site_profile.as_ref())
     }
+}
+
+/// Parses the addresses of servers for the host. A quarantine needs none, so no fault in them can prevent it.
+fn servers(name: &str, texts: &[String], scope: Scope) -> Result<Vec<IpAddr>, ConfigError> {
+    if scope.quarantined {
+        return Ok(Vec::new());
+    }
+    texts
+        .iter()
+        .enumerate()
+        .map(|(at, text)| field::parse(format_args!("{name}[{at}]"), text, "an IP address"))
+        .collect()
 }
 
 /// Whether VPCs are isolated from the site's fabric.

@@ -48,6 +48,9 @@ pub struct NetworkConfig {
     pub(crate) host_interface_id: Option<String>,
     /// NTP servers for the host, which replace those of the agent's settings.
     pub(crate) ntp_servers: Vec<IpAddr>,
+    /// The host gets the site file's servers only if the agent's settings name none.
+    pub(crate) site_nameservers: Vec<IpAddr>,
+    pub(crate) site_ntp_servers: Vec<IpAddr>,
     pub(crate) dhcpv6_preference: Option<u8>,
     pub(crate) min_links: usize,
     /// Most routes of one family that the host may announce in a session.
@@ -139,6 +142,19 @@ impl NetworkConfig {
     /// Whether the IPv4 prefixes that a host may announce on a port are the site's.
     pub(crate) fn announces_site_prefixes(&self, port: &Port) -> bool {
         self.profile_of(port).is_none_or(|profile| !profile.anycast.iter().any(Prefix::is_v4))
+    }
+
+    /// Returns true if a security group lets replies in.
+    pub(crate) fn tracks_connections(&self) -> bool {
+        self.stateful_acls && self.security_groups.iter().any(|group| group.stateful_egress)
+    }
+
+    /// Returns true if the underlay gets the route to a link of a routed port. Where VPCs are isolated, it gets an IPv6
+    /// link only if the walls close that to other tenants.
+    pub(crate) fn leaks_link(&self, port: &Port, link: IpNet) -> bool {
+        let mut closed = nets(&self.site_fabric_prefixes).chain(nets(&self.deny_prefixes));
+        let may_leak = link.addr().is_ipv4() || !self.isolation || closed.any(|prefix| prefix.contains(&link));
+        may_leak && self.profile_of(port).is_some_and(|profile| profile.leak_host_routes)
     }
 
     /// What the VRF of these ports drops unless it has a route that is at least as specific, so that a default route

@@ -41,9 +41,9 @@ pub(super) fn render(
     let options = SiteOptions::of(config, environment);
     let context = IscContext {
         networks,
-        nameservers: &settings.nameservers,
+        nameservers: &options.nameservers,
         ipv6_networks,
-        ipv6_nameservers: &settings.ipv6_nameservers,
+        ipv6_nameservers: &options.ipv6_nameservers,
         ntp_servers: &options.ntp_servers,
         ipv6_ntp_servers: &options.ipv6_ntp_servers,
         dhcpv6_preference: options.dhcpv6_preference,

@@ -57,7 +57,7 @@ pub(super) fn render(
         hosts: hosts(config, environment, ports)?,
         host_interface_id: config.host_interface_id.as_deref().ok_or_else(|| missing("host_interface_id"))?,
         loopback: config.underlay.loopback.to_string(),
-        nameservers: &settings.nameservers,
+        nameservers: &options.nameservers,
         ntp_servers: &options.ntp_servers,
         provisioning_server: settings.provisioning_server.ok_or_else(|| missing("the provisioning server"))?,
         lease_secs: settings.lease.as_secs(),

@@ -1,4 +1,4 @@
-//! Options for all networks, from the controller's response or else from the agent's settings.
+//! Options for all networks, from the controller's response and the agent's settings.
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
@@ -6,6 +6,8 @@ use crate::render::{Environment, config::NetworkConfig};
 
 /// Options for all networks.
 pub(super) struct SiteOptions {
+    pub(super) nameservers: Vec<Ipv4Addr>,
+    pub(super) ipv6_nameservers: Vec<Ipv6Addr>,
     pub(super) ntp_servers: Vec<Ipv4Addr>,
     pub(super) ipv6_ntp_servers: Vec<Ipv6Addr>,
     /// Of several DHCPv6 servers, a host takes the one with the highest.
@@ -13,18 +15,43 @@ pub(super) struct SiteOptions {
 }
 
 impl SiteOptions {
-    /// The response's time servers of a family replace those of the settings.
+    /// Within each family, the DPU's own settings replace the site file's servers. The time servers that NICo's
+    /// controller sends replace both.
     pub(super) fn of(config: Option<&NetworkConfig>, environment: &Environment) -> Self {
-        let (mut ntp_servers, mut ipv6_ntp_servers) = (Vec::new(), Vec::new());
-        for server in config.iter().flat_map(|config| &config.ntp_servers) {
+        let own = &environment.dhcp;
+        let site_dns = ByFamily::of(config.map(|config| &config.site_nameservers));
+        let site_ntp = ByFamily::of(config.map(|config| &config.site_ntp_servers));
+        let nico_ntp = ByFamily::of(config.map(|config| &config.ntp_servers));
+        Self {
+            nameservers: first_filled(&[&own.nameservers, &site_dns.ipv4]),
+            ipv6_nameservers: first_filled(&[&own.ipv6_nameservers, &site_dns.ipv6]),
+            ntp_servers: first_filled(&[&nico_ntp.ipv4, &own.ntp_servers, &site_ntp.ipv4]),
+            ipv6_ntp_servers: first_filled(&[&nico_ntp.ipv6, &site_ntp.ipv6]),
+            dhcpv6_preference: config.and_then(|config| config.dhcpv6_preference),
+        }
+    }
+}
+
+#[derive(Default)]
+struct ByFamily {
+    ipv4: Vec<Ipv4Addr>,
+    ipv6: Vec<Ipv6Addr>,
+}
+
+impl ByFamily {
+    fn of(servers: Option<&Vec<IpAddr>>) -> Self {
+        let mut sorted = Self::default();
+        for server in servers.into_iter().flatten() {
             match *server {
-                IpAddr::V4(server) => ntp_servers.push(server),
-                IpAddr::V6(server) => ipv6_ntp_servers.push(server),
+                IpAddr::V4(server) => sorted.ipv4.push(server),
+                IpAddr::V6(server) => sorted.ipv6.push(server),
             }
         }
-        if ntp_servers.is_empty() {
-            ntp_servers.clone_from(&environment.dhcp.ntp_servers);
-        }
-        Self { ntp_servers, ipv6_ntp_servers, dhcpv6_preference: config.and_then(|config| config.dhcpv6_preference) }
+        sorted
     }
+}
+
+/// Returns the first list that has entries.
+fn first_filled<T: Clone>(lists: &[&Vec<T>]) -> Vec<T> {
+    lists.iter().find(|list| !list.is_empty()).map(|list| list.to_vec()).unwrap_or_default()
 }

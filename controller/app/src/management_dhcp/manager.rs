@@ -7,7 +7,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use fleet::Lease;
+use fleet::{Lease, network::SiteServers};
 use store::{Store, StoreError};
 use tracing::{info, warn};
 use types::{MacAddress, Timestamp};
@@ -16,7 +16,7 @@ use super::{
     kea::{Kea, KeaError},
     local_addresses::local_addresses,
     machines::{Machines, Port, expected_ports},
-    plan::Plan,
+    plan::{Plan, with_site_servers},
     request_log::RequestLog,
     template::KeaTemplate,
 };
@@ -24,6 +24,7 @@ use crate::{
     explore::{self, Explorer},
     management::{Leases, ManagementNetwork},
     ops::Operations,
+    rollout::Rollouts,
     site::Site,
 };
 
@@ -40,6 +41,9 @@ const WRITE_BATCH: usize = 200;
 pub struct DhcpManager {
     store: Store,
     ops: Operations,
+    rollouts: Rollouts,
+    /// The plan was made with these servers of the site file.
+    servers: Arc<SiteServers>,
     network: ManagementNetwork,
     template: Arc<KeaTemplate>,
     kea: Kea,
@@ -89,6 +93,8 @@ impl DhcpManager {
         Ok(Self {
             store,
             ops: site.operations(),
+            rollouts: site.rollouts().clone(),
+            servers: Arc::default(),
             network,
             kea: Kea(template.settings.control_socket.clone()),
             template: Arc::new(template),
@@ -192,6 +198,11 @@ impl DhcpManager {
     /// Plans again if ports or leases may have changed, and drops the expired leases that no machine needs.
     async fn update_plan(&mut self) -> Result<(), String> {
         let records = self.store.cached().await.map_err(text)?.all();
+        let servers = self.rollouts.servers();
+        if servers != self.servers {
+            self.servers = Arc::clone(&servers);
+            self.plan = None;
+        }
         let (mut machines, is_stale) = (std::mem::take(&mut self.machines), self.plan.is_none());
         let (template, leases) = (Arc::clone(&self.template), self.network.leases());
         let (expected, explorer) = (self.expected.0.clone(), self.explorer.clone());
@@ -200,7 +211,8 @@ impl DhcpManager {
             let planned = (machines.update(records) || is_stale).then(|| {
                 let served = machines.ports().filter(|port| !port.is_boot_port || template.host_boot.is_some());
                 let (ports, now): (Vec<Port>, _) = (served.copied().chain(expected).collect(), Timestamp::now());
-                let plan = Plan::new(&template.settings, &local_addresses(), &ports, &leases, now);
+                let settings = with_site_servers(&template.settings, &servers);
+                let plan = Plan::new(&settings, &local_addresses(), &ports, &leases, now);
                 if let Some(explorer) = explorer {
                     explorer.set_leases(candidates(&leases, &plan, now));
                 }

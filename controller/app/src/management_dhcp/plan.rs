@@ -2,12 +2,12 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
-    net::Ipv4Addr,
+    net::{IpAddr, Ipv4Addr},
     ops::RangeInclusive,
 };
 
 use ahash::HashSet;
-use fleet::{Lease, ManagementDhcp, ManagementSubnet};
+use fleet::{Lease, ManagementDhcp, ManagementSubnet, network::SiteServers};
 use types::{MacAddress, Timestamp};
 
 use super::machines::Port;
@@ -27,6 +27,8 @@ pub(super) struct Plan {
     pub(super) suppressed: BTreeSet<MacAddress>,
     /// MACs that are sent to the boot service. None of them is suppressed.
     pub(super) boot_ports: BTreeSet<MacAddress>,
+    pub(super) dns_servers: Vec<Ipv4Addr>,
+    pub(super) ntp_servers: Vec<Ipv4Addr>,
     /// Addresses that more than one device claims, for people.
     pub(super) conflicts: Vec<String>,
 }
@@ -40,6 +42,10 @@ pub(super) struct Reservation {
 }
 
 impl Plan {
+    pub(super) fn without_clients(settings: &ManagementDhcp) -> Self {
+        Self { dns_servers: settings.dns_servers.clone(), ntp_servers: settings.ntp_servers.clone(), ..Self::default() }
+    }
+
     /// The plan for these ports and leases. `local` are the addresses of the server's machine.
     pub(super) fn new(
         settings: &ManagementDhcp,
@@ -54,7 +60,7 @@ impl Plan {
         let mut plan = Self {
             excluded: infrastructure(settings).chain(local.iter().copied()).filter(is_served).collect(),
             suppressed: ports.iter().filter(|port| port.is_suppressed).filter_map(|port| port.mac).collect(),
-            ..Self::default()
+            ..Self::without_clients(settings)
         };
         let boot_ports = ports.iter().filter(|port| port.is_boot_port).filter_map(|port| port.mac);
         plan.boot_ports = boot_ports.filter(|mac| !plan.suppressed.contains(mac)).collect();
@@ -114,6 +120,8 @@ impl Plan {
         let mut permanent = self.reservations.iter().filter(|(_, it)| it.is_permanent);
         (&self.excluded, &self.suppressed, &self.boot_ports)
             == (&loaded.excluded, &loaded.suppressed, &loaded.boot_ports)
+            && self.dns_servers == loaded.dns_servers
+            && self.ntp_servers == loaded.ntp_servers
             && permanent.all(|(address, it)| loaded.reserves(*address, it.mac))
             && loaded.reservations.iter().all(|(address, it)| self.reserves(*address, it.mac))
     }
@@ -134,6 +142,22 @@ impl Plan {
         }
         pools
     }
+}
+
+/// Returns the settings with the site file's name servers and time servers, where they have none of their own.
+pub(super) fn with_site_servers(settings: &ManagementDhcp, servers: &SiteServers) -> ManagementDhcp {
+    let ipv4 = |server: &IpAddr| match server {
+        IpAddr::V4(server) => Some(*server),
+        IpAddr::V6(_) => None,
+    };
+    let mut settings = settings.clone();
+    if settings.dns_servers.is_empty() {
+        settings.dns_servers.extend(servers.nameservers.iter().filter_map(ipv4));
+    }
+    if settings.ntp_servers.is_empty() {
+        settings.ntp_servers.extend(servers.ntp_servers.iter().filter_map(ipv4));
+    }
+    settings
 }
 
 /// The addresses that the settings name.
@@ -183,6 +207,27 @@ mod tests {
 
     fn reserved(plan: &Plan) -> Vec<(u8, u8)> {
         plan.reservations.iter().map(|(address, it)| (it.mac.octets()[5], address.octets()[3])).collect()
+    }
+
+    #[test]
+    fn the_site_files_servers_fill_only_empty_lists_and_their_change_reaches_kea() {
+        let plan_with = |server: Ipv4Addr| {
+            let mut servers = SiteServers::default();
+            servers.nameservers.push(server.into());
+            servers.ntp_servers.push(server.into());
+            Plan::new(
+                &with_site_servers(&settings(), &servers),
+                &[],
+                &[],
+                &Leases::default(),
+                Timestamp::from_micros(NOW),
+            )
+        };
+        let inside = plan_with(ip(9));
+        assert_eq!(inside.dns_servers, [ip(9)]);
+        assert_eq!(inside.ntp_servers, [ip(5)]);
+        assert!(inside.excluded.contains(&ip(9)));
+        assert!(!plan_with(Ipv4Addr::new(203, 0, 113, 1)).is_met_by(&plan_with(Ipv4Addr::new(203, 0, 113, 2))));
     }
 
     #[test]

@@ -98,7 +98,7 @@ impl KeaTemplate {
         };
         let templates = Templates::parse(&DIALECT, [(NAME, text)]).map_err(|error| fault(settings, error.cause))?;
         let template = Self { templates, settings: settings.clone(), host_boot: None };
-        template.render(&Plan::default(), "check", &settings.control_socket)?;
+        template.render(&Plan::without_clients(settings), "check", &settings.control_socket)?;
         Ok(template)
     }
 
@@ -108,9 +108,10 @@ impl KeaTemplate {
     /// If the template makes no use of that.
     pub fn booting_hosts_from(self, url: &str) -> Result<Self, String> {
         let (url, socket) = (url.trim_end_matches('/'), self.settings.control_socket.clone());
-        let before = self.render(&Plan::default(), "check", &socket)?;
+        let plan = Plan::without_clients(&self.settings);
+        let before = self.render(&plan, "check", &socket)?;
         let template = Self { host_boot: Some(url.to_owned()), ..self };
-        if template.render(&Plan::default(), "check", &socket)? == before {
+        if template.render(&plan, "check", &socket)? == before {
             return Err(fault(&template.settings, "`boot.hosts_without_dpus` needs the parts with `host_boot`"));
         }
         Ok(template)
@@ -157,8 +158,8 @@ fn values<'a>(template: &'a KeaTemplate, plan: &Plan, server_tag: &'a str, contr
         log_file: &settings.log_file,
         hooks_directory: settings.hooks_directory.as_ref().map_or_else(debian, |path| path.display().to_string()),
         interfaces: &settings.interfaces,
-        dns_servers: texts(&settings.dns_servers),
-        ntp_servers: texts(&settings.ntp_servers),
+        dns_servers: texts(&plan.dns_servers),
+        ntp_servers: texts(&plan.ntp_servers),
         boot_url: settings.boot_url.as_deref(),
         ipxe_script_url: settings.ipxe_script_url.as_deref(),
         lease_secs: ClientKind::ALL.map(|kind| (kind.name(), lease_time(settings.lease_secs, kind))).into(),

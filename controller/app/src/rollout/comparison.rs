@@ -39,8 +39,10 @@ impl<'a> Comparison<'a> {
     pub(super) fn affects(&mut self, record: &HostRecord, dpu: &Dpu) -> bool {
         let kind = dpu_kind(self.cache, record, dpu);
         let sample = self.samples.entry(kind).or_insert_with(|| {
-            let with_active = response(self.cache, &self.active.network, record, dpu);
-            let with_target = response(self.cache, &self.target.network, record, dpu);
+            let mut with_active = response(self.cache, &self.active.network, record, dpu);
+            let mut with_target = response(self.cache, &self.target.network, record, dpu);
+            with_active.servers = self.active.servers.on_the_wire();
+            with_target.servers = self.target.servers.on_the_wire();
             let differs = with_active != with_target;
             Sample { with_active, with_target, differs }
         });

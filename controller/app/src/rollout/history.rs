@@ -27,13 +27,15 @@ impl Rollouts {
         Ok(list)
     }
 
-    /// Returns a configuration without its password, and with the text of `template` unless that is empty.
+    /// Returns a configuration without its password, and with the text of `template` unless that is empty. The number 0
+    /// means the active one.
     pub(crate) async fn config_detail(
         &self,
         number: u32,
         template: &str,
     ) -> Result<site::FleetConfigDetail, StoreError> {
         let Some(view) = self.fleet.view() else { return Err(StoreError::missing("fleet configuration", number)) };
+        let number = if number == 0 { view.active.number } else { number };
         let config = self.numbered_config(&view, number).await?;
         let files = config.templates().map(|set| set.files.as_slice()).unwrap_or_default();
         let mut detail = site::FleetConfigDetail {

@@ -6,28 +6,50 @@
 //!
 //! 1. The changes are listed, and the DPUs, instances and tenants that they affect are counted.
 //! 2. A new build of the agent is a fault if no DPU would try it.
-//! 3. New network settings are compared by the ways that packets gain and lose.
-//! 4. The inspector checks the controller's other settings, and renders one sample DPU of each kind.
+//! 3. New network settings are compared by the ways that packets gain and lose, also between the stages.
+//! 4. The inspector checks the controller's other settings, and renders and proves one sample DPU of each kind.
 
-use std::{collections::BTreeSet, sync::Arc};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
 
 use fleet::{
     HostRecord, PortFunction, SiteCache, Vpc,
-    network::{SiteNetwork, changed_ways},
+    network::{SiteNetwork, SiteServers, changed_ways},
 };
 use proto::{forge, site};
+use serde::{Deserialize, Serialize};
 
-use super::{comparison::Comparison, config::FleetConfig};
+use super::{between_stages, comparison::Comparison, config::FleetConfig, servers};
 
-/// At most this many kinds of DPUs are rendered, in the order of their names. Further kinds are not checked.
-const MAX_SAMPLES: usize = 32;
+/// One mistake in a template can lose many ways, so only this many are named for each kind of DPU.
+const MAX_WAYS_OF_KIND: usize = 3;
 /// Each list of ways is cut to this many lines.
 const MAX_WAYS: usize = 50;
+
+/// What an [`Inspector`] has found out about a set of templates.
+#[derive(Debug, Default, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct SampleProofs {
+    /// Each response has the permitted ways that it loses, or the fault that keeps it from being rendered.
+    pub responses: Vec<Result<Vec<String>, String>>,
+    /// The map has the lost ways of each of the inspector's own examples, by its name.
+    pub examples: BTreeMap<String, Vec<String>>,
+}
 
 /// The daemon implements the checks that need its other settings or the agent's renderer.
 pub trait Inspector: Send + Sync {
     /// Returns each conflict between `network` and the controller's other settings.
     fn misfits(&self, network: &SiteNetwork) -> Vec<String>;
+
+    /// Returns a warning for each doubtful conflict between `servers` and the controller's other settings.
+    ///
+    /// # Errors
+    /// Fails if the site cannot work with them.
+    fn check_servers(&self, _servers: &SiteServers) -> Result<Vec<String>, String> {
+        Ok(Vec::new())
+    }
 
     /// Renders and proves each response as an agent would, and returns the fault of each. It may take seconds.
     ///
@@ -38,6 +60,21 @@ pub trait Inspector: Send + Sync {
         templates: Option<&forge::TemplateSet>,
         responses: &[forge::ManagedHostNetworkConfigResponse],
     ) -> Result<Vec<Option<String>>, String>;
+
+    /// Does what [`Self::render`] does, and also finds the permitted ways that the templates lose. By default it finds
+    /// none.
+    ///
+    /// # Errors
+    /// Fails if the templates cannot be used at all.
+    fn prove(
+        &self,
+        templates: Option<&forge::TemplateSet>,
+        responses: &[forge::ManagedHostNetworkConfigResponse],
+    ) -> Result<SampleProofs, String> {
+        let faults = self.render(templates, responses)?;
+        let responses = faults.into_iter().map(|fault| fault.map_or(Ok(Vec::new()), Err)).collect();
+        Ok(SampleProofs { responses, examples: BTreeMap::new() })
+    }
 }
 
 /// Plans the change from `active` to `target`. The caller checks the addresses and numbers in the database.
@@ -58,6 +95,14 @@ pub(super) fn plan(
     }
     if active.network != target.network {
         compare_networks(&mut plan, &active.network, &target.network, cache, &records);
+    }
+    if active.servers != target.servers {
+        plan.warnings.extend(servers::warnings(active, target, &records));
+        match inspector.map(|inspector| inspector.check_servers(&target.servers)) {
+            Some(Ok(warnings)) => plan.warnings.extend(warnings),
+            Some(Err(fault)) => plan.faults.push(fault),
+            None => (),
+        }
     }
     if let Some(inspector) = inspector
         && !plan.changes.is_empty()
@@ -104,6 +149,7 @@ fn compare_networks(
     plan.openings = shortened(ways.openings);
     plan.gains = shortened(ways.gains);
     plan.losses = shortened(ways.losses);
+    plan.unasked_losses = shortened(between_stages::lost_ways(active, target, records, &vpcs));
 
     plan.faults.extend(lost_boot_routes(active, target, cache));
     if active.boot_server().is_some() && target.boot_server().is_none() {
@@ -148,27 +194,42 @@ fn lost_boot_routes(active: &SiteNetwork, target: &SiteNetwork, cache: &SiteCach
 /// A sample that also fails under the active configuration, for whatever reason, is only a warning. An existing fault
 /// must not hold back a change that has nothing to do with it.
 fn render_samples(plan: &mut site::RolloutPlan, comparison: &Comparison<'_>, inspector: &dyn Inspector) {
-    let samples = || comparison.samples.values().take(MAX_SAMPLES);
-    let with_target: Vec<_> = samples().map(|sample| sample.with_target.clone()).collect();
-    let target_faults = match inspector.render(comparison.target.templates(), &with_target) {
-        Ok(faults) => faults,
+    let with_target: Vec<_> = comparison.samples.values().map(|sample| sample.with_target.clone()).collect();
+    let after = match inspector.prove(comparison.target.templates(), &with_target) {
+        Ok(proofs) => proofs,
         Err(fault) => {
             plan.faults.push(fault);
             return;
         }
     };
-    let mut active_faults = Vec::new();
-    if target_faults.iter().any(Option::is_some) {
-        let with_active: Vec<_> = samples().map(|sample| sample.with_active.clone()).collect();
-        active_faults = inspector.render(comparison.active.templates(), &with_active).unwrap_or_default();
+    let is_flawless = after.responses.iter().all(|proof| proof.as_ref().is_ok_and(Vec::is_empty))
+        && after.examples.values().all(Vec::is_empty);
+    let mut before = SampleProofs::default();
+    if !is_flawless {
+        let with_active: Vec<_> = comparison.samples.values().map(|sample| sample.with_active.clone()).collect();
+        before = inspector.prove(comparison.active.templates(), &with_active).unwrap_or_default();
     }
-    let kinds = comparison.samples.keys().take(MAX_SAMPLES);
-    for (index, (kind, fault)) in kinds.zip(target_faults).enumerate() {
-        let fails_already = active_faults.get(index).is_some_and(Option::is_some);
-        match fault {
-            None => plan.samples.push(kind.clone()),
-            Some(fault) if fails_already => plan.warnings.push(format!("{kind}: {fault}")),
-            Some(fault) => plan.faults.push(format!("{kind}: {fault}")),
+    for (index, (kind, proof)) in comparison.samples.keys().zip(after.responses).enumerate() {
+        match (proof, before.responses.get(index)) {
+            (Ok(lost), _) if lost.is_empty() => plan.samples.push(kind.clone()),
+            (Ok(lost), Some(Ok(lost_before))) => add_losses(plan, kind, &lost, lost_before),
+            (Ok(lost), _) => add_losses(plan, kind, &lost, &[]),
+            (Err(fault), Some(Err(_))) => plan.warnings.push(format!("{kind}: {fault}")),
+            (Err(fault), _) => plan.faults.push(format!("{kind}: {fault}")),
+        }
+    }
+    for (name, lost) in &after.examples {
+        add_losses(plan, name, lost, before.examples.get(name).map(Vec::as_slice).unwrap_or_default());
+    }
+}
+
+/// Adds the ways that a kind of DPU loses. Those that it has `lost_before` need no consent.
+fn add_losses(plan: &mut site::RolloutPlan, kind: &str, lost: &[String], lost_before: &[String]) {
+    for (lines, is_standing) in [(&mut plan.unasked_losses, false), (&mut plan.standing_losses, true)] {
+        let ways: Vec<&String> = lost.iter().filter(|way| lost_before.contains(way) == is_standing).collect();
+        lines.extend(ways.iter().take(MAX_WAYS_OF_KIND).map(|way| format!("{kind}: {way}")));
+        if ways.len() > MAX_WAYS_OF_KIND {
+            lines.push(format!("{kind}: and {} more", ways.len() - MAX_WAYS_OF_KIND));
         }
     }
 }

@@ -29,7 +29,8 @@ pub struct DpuInstall {
     pub hbn_version: Option<String>,
     /// The Debian package of `dpu-agent` for Arm.
     pub agent_package: PathBuf,
-    /// The agent's configuration for all DPUs; each gets its own `machine_id`.
+    /// The agent's configuration for all DPUs; each gets its own `machine_id`. One with `[tls]` can leave `controller`
+    /// to the site file's `network.controllers`.
     pub agent_config: PathBuf,
     /// Public SSH keys that may log in to DPUs as root; nobody can log in if absent.
     pub authorized_keys: Option<PathBuf>,
@@ -65,6 +66,13 @@ impl DpuInstall {
         }
     }
 
+    /// Returns true if the text of an agent's configuration has a value for a key such as `dhcp.nameservers`.
+    #[must_use]
+    pub fn agent_config_sets(text: &str, key: &str) -> bool {
+        let settings: toml::Table = syntax::parse(text).unwrap_or_default();
+        value_of(&settings, key).is_some_and(|value| !value.as_array().is_some_and(Vec::is_empty))
+    }
+
     /// The text of `agent_config` without its `machine_id`, and with the metadata service unless it has `[metadata]`.
     ///
     /// # Errors
@@ -95,6 +103,13 @@ pub(super) fn is_on(site: &rules::Site, boot: Option<&Boot>, install: Option<&Dp
     Err(fault.to_owned())
 }
 
+fn value_of<'a>(settings: &'a toml::Table, key: &str) -> Option<&'a toml::Value> {
+    match key.split_once('.') {
+        Some((table, key)) => settings.get(table)?.get(key),
+        None => settings.get(key),
+    }
+}
+
 fn for_any_dpu(text: &str) -> Result<String, String> {
     let sets_id = |line: &str| line.split_once('=').is_some_and(|(key, _)| key.trim() == "machine_id");
     // An empty line keeps the numbers of the others.
@@ -103,16 +118,18 @@ fn for_any_dpu(text: &str) -> Result<String, String> {
     if settings.contains_key("machine_id") {
         return Err("machine_id: leave it out, as each DPU gets its own".to_owned());
     }
-    let controllers = match settings.get("controller").ok_or("controller: is missing")? {
-        toml::Value::Array(several) => several.as_slice(),
-        one => std::slice::from_ref(one),
+    let controllers = match settings.get("controller") {
+        Some(toml::Value::Array(none)) if none.is_empty() => return Err("controller: is empty".to_owned()),
+        Some(toml::Value::Array(several)) => several.as_slice(),
+        Some(one) => std::slice::from_ref(one),
+        // The installation adds the site file's, if the DPU can verify them.
+        None if settings.contains_key("tls") => &[],
+        None => return Err("controller: is missing".to_owned()),
     };
-    let uses_tls = controllers.iter().any(|url| url.as_str().is_some_and(|url| url.starts_with("https:")));
+    let uses_tls = controllers.is_empty()
+        || controllers.iter().any(|url| url.as_str().is_some_and(|url| url.starts_with("https:")));
     for (key, path, has_default) in INSTALLED_FILES {
-        let value = match key.split_once('.') {
-            Some((table, key)) => settings.get(table).and_then(|table| table.get(key)),
-            None => settings.get(key),
-        };
+        let value = value_of(&settings, key);
         if value.map_or(uses_tls && !has_default, |value| value.as_str() != Some(path)) {
             return Err(format!("{key}: must be \"{path}\", which the installation writes"));
         }

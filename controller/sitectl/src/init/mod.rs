@@ -2,6 +2,7 @@
 
 mod answers;
 mod examples;
+mod server;
 mod texts;
 mod whole_site;
 

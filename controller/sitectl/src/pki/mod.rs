@@ -86,9 +86,9 @@ pub(crate) fn run(args: PkiArgs, format: Format) -> Result<String, Failure> {
 }
 
 /// Creates a site's CAs, and the certificates of its controller and its first operator.
-pub(crate) fn create_site(dir: &Path, site: &str, address: String, operator: &str) -> Result<(), Failure> {
+pub(crate) fn create_site(dir: &Path, site: &str, addresses: Vec<String>, operator: &str) -> Result<(), Failure> {
     authority::create(dir, site)?;
-    let subjects = [Subject::Controller { addresses: vec![address] }, Subject::Operator { name: operator.to_owned() }];
+    let subjects = [Subject::Controller { addresses }, Subject::Operator { name: operator.to_owned() }];
     subjects.iter().try_for_each(|subject| issue(dir, subject, None, false, Format::Json).map(drop))
 }
 

@@ -44,7 +44,10 @@ impl Operations {
         let (token, now) = (EnrolmentToken::random().reveal(), Timestamp::now());
         let installation =
             Installation { name: &dpu.name, machine_id: dpu.id.as_str(), id: request.installation, token: &token };
-        let text = installer.bf_cfg(&installation, now).map_err(OpError::FailedPrecondition)?;
+        // A rollout's new address may be wrong, and a new DPU would have no former one.
+        let servers = self.rollouts.servers();
+        let text =
+            installer.bf_cfg_calling(&servers.controllers, &installation, now).map_err(OpError::FailedPrecondition)?;
         if request.is_head {
             return Ok(text);
         }

@@ -127,6 +127,7 @@ impl Operations {
             }
             if reads_walls {
                 config.software = shared.software();
+                config.servers = shared.servers.on_the_wire();
             } else {
                 close_walls_by_overrides(site, &mut config);
             }

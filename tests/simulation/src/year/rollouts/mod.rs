@@ -44,6 +44,7 @@ impl Topic for Rollouts {
 
     async fn judge(&self, site: &mut Site, _shown: &Shown) -> Result<()> {
         let status = orders::read_status(site).await?;
+        troubles::judge_builds(site);
         status::judge(site, &status)
     }
 
@@ -69,10 +70,10 @@ impl Topic for Rollouts {
 
     async fn follow_runbook(&self, site: &mut Site, _shown: &Shown, at: usize, alert: &str) -> Result<bool> {
         match alert {
-            "HeartbeatTimeout" if site.dpus[at].is_cut_off(site.clock.elapsed()) => troubles::repair(site, at)?,
-            "BgpPeeringTor" => troubles::repair(site, at)?,
+            "HeartbeatTimeout" if site.dpus[at].is_cut_off(site.clock.elapsed()) => troubles::repair(site, at),
+            "BgpPeeringTor" => troubles::repair(site, at),
             "NetworkConfig" | "UnexpectedBgpPeer" => {
-                troubles::repair(site, at)?;
+                troubles::repair(site, at);
                 orders::plan_correction(site);
             }
             "BgpPeeringRouteServer" => {
@@ -80,7 +81,7 @@ impl Topic for Rollouts {
                 orders::plan_correction(site);
             }
             "ReleaseHeldUp" => {
-                troubles::repair(site, at)?;
+                troubles::repair(site, at);
                 site.ask_for(at, "retry").await?;
             }
             _ => return Ok(false),
@@ -104,7 +105,7 @@ pub(super) async fn happen(site: &mut Site, event: &RolloutsEvent) -> Result<()>
         }
         RolloutsEvent::TidyUp => {
             for at in 0..site.dpus.len() {
-                troubles::repair(site, at)?;
+                troubles::repair(site, at);
             }
             site.world.rollouts.maintenance_until = Duration::ZERO;
             orders::plan_correction(site);

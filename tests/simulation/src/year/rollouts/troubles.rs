@@ -4,12 +4,14 @@ use std::time::Duration;
 
 use anyhow::{Result, ensure};
 
-use crate::{site::Site, world::rollouts::Trouble};
+use crate::{site::Site, violation::Check, world::rollouts::Trouble};
 
 /// A flapping uplink is down for this long, and then up for as long.
 const FLAP: Duration = Duration::from_secs(40);
 /// A trouble still explains a DPU's lag this long after its end: that is the agent's longest backoff and two passes.
 const AFTERMATH: Duration = Duration::from_secs(180);
+/// By docs/rollouts.md, a silent build gives way after three minutes. Each restart begins them anew.
+const SILENT_BUILD_GRACE: Duration = Duration::from_secs(15 * 60);
 
 /// Returns the index of the DPU of the host with this number.
 pub(super) fn dpu_of(site: &Site, host: usize) -> Result<usize> {
@@ -37,7 +39,7 @@ pub(super) fn flap_uplinks(site: &mut Site) {
 }
 
 /// Somebody checks a DPU's cables, logs in, and mends what is wrong there.
-pub(super) fn repair(site: &mut Site, at: usize) -> Result<()> {
+pub(super) fn repair(site: &mut Site, at: usize) {
     let now = site.clock.elapsed();
     for ((dpu, _), until) in &mut site.world.rollouts.troubles {
         if *dpu == at {
@@ -45,11 +47,21 @@ pub(super) fn repair(site: &mut Site, at: usize) -> Result<()> {
         }
     }
     site.dpus[at].cut_until = Duration::ZERO;
-    if site.dpus[at].agent.is_silent() {
-        site.dpus[at].agent.forget_builds()?;
-        site.kill_agent(at);
+}
+
+/// A build that reaches no controller has to give way without anybody's help.
+pub(super) fn judge_builds(site: &Site) {
+    for (at, dpu) in site.dpus.iter().enumerate() {
+        if dpu.agent.is_silent() && site.machines.with(&site.hosts[at].bmc, |machine| machine.on) {
+            let build = format!("the build of {}", dpu.name);
+            site.suspect(
+                Check::Rollout,
+                &build,
+                SILENT_BUILD_GRACE,
+                format!("{build} reaches no controller, and keeps running"),
+            );
+        }
     }
-    Ok(())
 }
 
 /// Says what keeps a DPU from following the controller, if the world knows of anything.
