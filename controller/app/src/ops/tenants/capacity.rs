@@ -23,6 +23,8 @@ use crate::{
 const REUSE: u32 = 20;
 /// A count that takes less is not worth keeping.
 const CHEAP: Duration = Duration::from_millis(50);
+/// The count of a smaller site takes long only on a busy machine, so it is never kept.
+const MANY_HOSTS: usize = 100;
 /// A tenant that no rule names.
 const STRANGER: &str = "@";
 
@@ -62,7 +64,9 @@ impl Operations {
             return counted.clone();
         }
         let (began, mut counted) = (Instant::now(), Vacancies::default());
+        let mut hosts = 0;
         for record in site.after("") {
+            hosts += 1;
             tokio::task::consume_budget().await;
             let availability = self.vacancy(site, &record, STRANGER);
             if matches!(availability, Some(Availability::Unallocatable(Blocker::Rules(_)))) {
@@ -71,7 +75,10 @@ impl Operations {
             counted.add(&record, availability == Some(Availability::Free));
         }
         let took = began.elapsed();
-        *last = (took > CHEAP).then(|| (Instant::now() + took * REUSE, counted.clone()));
+        *last = None;
+        if hosts >= MANY_HOSTS && took > CHEAP {
+            *last = Some((Instant::now() + took * REUSE, counted.clone()));
+        }
         counted
     }
 
