@@ -11,4 +11,6 @@ events:
   - tenants: {do: create_server, tenant: blue, name: c, partition: train, host: 2}
   - rest
   - fabric: {do: start_master}
+  # The operator has started its agent meanwhile, to get host 2 back.
+  - fabric: {do: stop_agent}
   - wait: 360

@@ -33,11 +33,13 @@ impl Report {
 /// Returns true if the agent has found its own subnet manager in charge. The agents of UFM and of 0.4.0 do not say which
 /// is theirs, and count as the master's.
 pub(super) fn is_of_master(status: &FabricStatus) -> bool {
-    if status.own_ports.is_empty() {
-        return true;
-    }
-    let mut masters = status.managers.iter().filter(|manager| manager.is_master);
-    status.is_read && masters.any(|master| status.own_ports.contains(&master.guid))
+    status.own_ports.is_empty() || has_seen_as_master(status, status)
+}
+
+/// Returns true if `witness` has found the subnet manager of `agent` in charge.
+fn has_seen_as_master(witness: &FabricStatus, agent: &FabricStatus) -> bool {
+    let mut masters = witness.managers.iter().filter(|manager| manager.is_master);
+    witness.is_read && masters.any(|master| agent.own_ports.contains(&master.guid))
 }
 
 /// The reports are in the order of their arrival.
@@ -68,9 +70,12 @@ impl Reports {
     pub(super) fn leading(&self, now: Instant) -> Option<&Report> {
         let fresh = || self.0.iter().filter(|report| report.is_fresh(now));
         let of_master = fresh().rfind(|report| is_of_master(&report.status));
+        // A standby's good report must not hide that the master's agent cannot read the fabric.
+        let of_named_master =
+            || fresh().rfind(|report| fresh().any(|witness| has_seen_as_master(&witness.status, &report.status)));
         // The others do not take turns, because each change of the fault is stored with every host.
         let of_other = || fresh().max_by_key(|report| (report.status.is_read, &report.status.own_ports));
-        of_master.or_else(of_other).or(self.0.last())
+        of_master.or_else(of_named_master).or_else(of_other).or(self.0.last())
     }
 }
 
@@ -85,6 +90,15 @@ pub(super) mod tests {
         let seen = |guid: &u64| SeenManager { guid: *guid, lid: 7, is_master: *guid == managers[0] };
         let managers = managers.iter().map(seen).collect();
         FabricStatus { own_ports: vec![own], managers, is_read: true, is_configured: true, ..Default::default() }
+    }
+
+    #[test]
+    fn the_masters_agent_leads_also_while_it_cannot_read() {
+        let now = Instant::now();
+        let mut reports = Reports::default();
+        reports.take(FabricStatus { is_read: false, ..status(1, &[]) }, Timestamp::now(), now);
+        reports.take(status(2, &[1, 2]), Timestamp::now(), now);
+        assert_eq!(reports.leading(now).unwrap().status.own_ports, [1]);
     }
 
     #[test]

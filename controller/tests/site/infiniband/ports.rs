@@ -56,7 +56,7 @@ async fn a_released_host_is_withheld_until_its_ports_read_clean() {
     site.round().await;
     let probes =
         |alerts: Vec<String>| Vec::from_iter(alerts.iter().map(|alert| alert.split(':').next().unwrap().to_owned()));
-    assert_eq!(probes(site.alerts(1).await), ["IbCleanupPending", "IbFabricUnread"]);
+    assert_eq!(probes(site.alerts(1).await), ["IbFabricUnread", "IbCleanupPending"]);
     assert_eq!(probes(site.alerts(2).await), ["IbFabricUnread"]);
     (site.status.is_read, site.status.fault) = (true, String::new());
     site.odd.insert(guid(1, 2), absent());

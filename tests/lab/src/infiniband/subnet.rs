@@ -19,6 +19,10 @@ const PAUSE: Duration = Duration::from_millis(20);
 /// Invented keys, other than the defaults.
 pub(super) const KEYS: [(&str, &str); 3] =
     [("m_key", "0x4d4d4d4d4d4d4d4d"), ("sm_key", "0x5151515151515151"), ("sa_key", "0x5a5a5a5a5a5a5a5a")];
+/// This option makes the first OpenSM the master whenever it runs.
+pub(super) const PRIORITY: &str = "sm_priority 9";
+/// With this option, a standby takes over about five seconds after the master's end.
+const POLLING: &str = "sminfo_polling_timeout 1000";
 pub(super) const DEFAULT_PARTITION: &str = "Default=0x7fff : ALL=limited, SELF=full ;\n";
 
 /// OpenSM's files.
@@ -104,7 +108,7 @@ impl Subnet {
         fs::write(
             files.config(),
             format!(
-                "{keys}m_key_protection_level 2\nsm_priority 9\nforce_log_flush TRUE\ndump_files_dir {}\n",
+                "{keys}m_key_protection_level 2\n{PRIORITY}\n{POLLING}\nforce_log_flush TRUE\ndump_files_dir {}\n",
                 directory.display()
             ),
         )?;
@@ -145,12 +149,8 @@ impl Subnet {
         })
     }
 
-    pub(super) fn kill_manager(&mut self) {
-        self.opensm.kill();
-    }
-
     pub(super) fn stop_manager(&mut self) -> Result<()> {
-        self.kill_manager();
+        self.opensm.kill();
         // `ibsim` notices the end only when a request is lost, which would otherwise be one for the next OpenSM.
         anyhow::ensure!(!self.ask("sm", &["sminfo", "-t", "50"])?.status.success(), "a killed OpenSM answers");
         Ok(())

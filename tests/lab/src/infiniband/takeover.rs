@@ -7,11 +7,12 @@ use anyhow::{Context as _, Result, ensure};
 use serde_json::{Value, json};
 use testbed::{Binaries, Process};
 
-use super::{site::Site, subnet::Files};
+use super::{
+    site::Site,
+    subnet::{Files, PRIORITY},
+};
 
 const SETTINGS: &str = "period = {poll_secs = 0.2, survey_secs = 1, ports_per_survey = 4}\npartitions.rate_gbps = 40";
-/// The standby gives way to the master, and takes over about four seconds after that has ended.
-const STANDBY_OPTIONS: &str = "sm_priority 1\nsminfo_polling_timeout 1000\n";
 const RED: &str = "host-3";
 const GREEN: &str = "host-4";
 /// This host goes from red to green while the first master is away.
@@ -48,7 +49,7 @@ impl Lab {
         let files = Files(site.file("standby"));
         let directory = &files.0;
         fs::create_dir(directory)?;
-        fs::write(files.config(), fs::read_to_string(site.subnet.files.config())? + STANDBY_OPTIONS)?;
+        fs::write(files.config(), fs::read_to_string(site.subnet.files.config())?.replace(PRIORITY, "sm_priority 1"))?;
         let mut prefix = site.subnet.prefix.clone();
         prefix.push("SIM_HOST=standby".to_owned());
 
@@ -88,7 +89,7 @@ impl Lab {
     }
 
     fn take_over_without_agent(&mut self) -> Result<()> {
-        self.standby.start()?;
+        self.start_standby()?;
         self.site.until_said("ib status", "subnet_manager")?;
         self.site.until_said("host show host-6", "IbFabricOpen")?;
         self.site.until_said(&allocation("host-6", "red"), "subnet_manager")?;
@@ -98,7 +99,7 @@ impl Lab {
         self.end_master()?;
         ensure!(self.has_path(RED, GREEN)?, "a takeover without partitions is harmless, so the opening is wrong");
         self.site.until_said("ib status", "the master subnet manager has no")?;
-        self.site.subnet.start_manager()
+        self.bring_master_back()
     }
 
     fn take_over_with_agent(&mut self) -> Result<()> {
@@ -115,7 +116,7 @@ impl Lab {
         self.site.dev.must(&format!("instance delete {HANDED_OVER} --yes --wait --timeout 5m"))?;
         self.site.until_said(&allocation(HANDED_OVER, "green"), "in the partitions of the subnet manager")?;
         self.judge(None)?;
-        self.site.subnet.start_manager()?;
+        self.bring_master_back()?;
         self.judge(Some(RED))?;
         self.site.agent.start()?;
         self.until_clean(&["master", "standby"])?;
@@ -125,8 +126,30 @@ impl Lab {
 
     fn end_master(&mut self) -> Result<()> {
         let sweeps = self.standby_files.sweeps();
-        self.site.subnet.kill_manager();
+        // `ibsim` loses the first request to a killed program without a timeout, and OpenSM would wait for it for ever. So
+        // the standby pauses, and the master answers all that it has been asked before it ends.
+        self.standby.signal("STOP")?;
+        self.site.subnet.ask("sm", &["sminfo"])?;
+        self.site.subnet.stop_manager()?;
+        self.standby.signal("CONT")?;
         self.site.until("the standby to take over", |_| Ok(self.standby_files.sweeps() > sweeps))
+    }
+
+    /// The standby is restarted meanwhile, because on `ibsim` a handover between two running OpenSMs can get stuck.
+    fn bring_master_back(&mut self) -> Result<()> {
+        self.standby.kill();
+        // This is the request that `ibsim` loses.
+        self.site.subnet.ask("sm", &["sminfo", "-t", "50"])?;
+        self.site.subnet.start_manager()?;
+        self.start_standby()
+    }
+
+    fn start_standby(&mut self) -> Result<()> {
+        let log = self.standby_files.0.join("opensm.log");
+        let entries = || fs::read_to_string(&log).unwrap_or_default().matches("Entering STANDBY").count();
+        let before = entries();
+        self.standby.start()?;
+        self.site.until("the second OpenSM to stand by", |_| Ok(entries() > before))
     }
 
     /// Waits until the subnet managers have these states, in alphabetical order, and nothing is wrong.
