@@ -35,8 +35,9 @@ use crate::{
     terminal::LiveLine,
 };
 
+pub(crate) use crate::question::{Consent, ask};
 pub(crate) use app::checksum::Sum;
-pub(crate) use consent::{Consent, Target, ask};
+pub(crate) use consent::Target;
 pub(crate) use lookup::names_of;
 pub(crate) use os::{checksum, keys_of, read_user_data};
 

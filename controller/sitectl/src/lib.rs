@@ -35,6 +35,7 @@ mod password;
 mod pki;
 mod pool;
 mod purpose;
+mod question;
 mod rollout;
 mod rules;
 mod security_group;

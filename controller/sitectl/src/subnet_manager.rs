@@ -5,8 +5,8 @@ use proto::site::{GetFabricRequest, SubnetManager, SubnetManagerRef};
 use crate::{
     connect::Controller,
     failure::Failure,
-    instance::{Consent, ask},
     output::{Format, table},
+    question::{Consent, ask},
 };
 
 #[derive(clap::Subcommand)]

@@ -14,6 +14,7 @@
 
 mod boot;
 mod caller;
+mod claims;
 mod context;
 mod detailed_error;
 mod dpus;

@@ -49,8 +49,8 @@ pub(crate) enum RolloutCommand {
     List,
     /// Prints a stored configuration without its password
     Show {
-        /// Its number in `rollout list`
-        number: u32,
+        /// Its number in `rollout list`; without it, the active one is printed
+        number: Option<u32>,
         /// Prints the text of this template instead, such as nvue/etv.nv.j2
         #[arg(long, value_name = "NAME")]
         template: Option<String>,
@@ -148,7 +148,10 @@ pub(crate) async fn run(
             return format.answer(list.get_ref(), configs::list);
         }
         RolloutCommand::Show { number, template } => {
-            let request = GetFleetConfigRequest { number, template: template.clone().unwrap_or_default() };
+            let request = GetFleetConfigRequest {
+                number: number.unwrap_or_default(),
+                template: template.clone().unwrap_or_default(),
+            };
             let detail = controller.site.get_fleet_config(request).await.map_err(failure)?.into_inner();
             return format.answer(&detail, |detail| match template {
                 Some(_) => detail.template_text.strip_suffix('\n').unwrap_or(&detail.template_text).to_owned(),

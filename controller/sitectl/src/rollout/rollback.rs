@@ -56,9 +56,11 @@ pub(super) async fn run(args: RollbackArgs, mut controller: Controller, format: 
         request.to = Some(preview.to);
     }
     let status = controller.site.revert_rollout(request).await.map_err(failure)?.into_inner();
+    // A copy that goes back, because it conflicts with a new VPC, is a failure.
+    let is_copy = status.restores.is_some() && status.restores == request.to;
     let goal = match status.state.as_str() {
         _ if !args.wait => None,
-        "rolling_back" | "rolled_back" => Some(Goal::TakenBack),
+        "rolling_back" | "rolled_back" if !is_copy => Some(Goal::TakenBack),
         _ => Some(Goal::Done),
     };
     status::answer(&mut controller, status, goal, format).await

@@ -1,7 +1,6 @@
 //! Tenants' networks on Ethernet: VPCs, security groups, addresses, and who reaches whom.
 
 mod addresses;
-pub(super) mod claims;
 pub(super) mod limits;
 mod reach;
 pub(super) mod security_group;

@@ -15,11 +15,11 @@ use types::Timestamp;
 use super::capacity::{hosts_of, type_of};
 use crate::ops::{
     caller::{Caller, Permission},
+    claims::OwnClaims,
     context::Operations,
     detailed_error::{DetailedError, field_error, invalid_field},
     error::OpError,
     fields::{check_name, check_version_of_change, required_text},
-    networks::claims::OwnClaims,
     paging::{Page, page_token_error},
     reason::Reason,
     tenant_name::{ScopedName, TenantName},

@@ -33,14 +33,14 @@ pub(crate) struct Survey {
 }
 
 /// What the site holds itself, and so no tenant can get.
-pub(in crate::ops) struct OwnClaims<'a> {
+pub(super) struct OwnClaims<'a> {
     claims: Claims,
     cache: &'a SiteCache,
 }
 
 impl OwnClaims<'_> {
     /// Returns the site's claim that excludes the wanted one.
-    pub(in crate::ops) fn rival_of(&self, wanted: &Claim) -> Option<Claim> {
+    pub(super) fn rival_of(&self, wanted: &Claim) -> Option<Claim> {
         let of_bmcs =
             || bmc_claims(self.cache, wanted.prefix().as_slice()).into_iter().find(|bmc| bmc.excludes(wanted));
         self.claims.rival_of(wanted).cloned().or_else(of_bmcs)
@@ -114,7 +114,7 @@ impl Operations {
         let mut exposures = Vec::new();
         if let Some(view) = &view {
             overlaps.extend(held.shared_vnis(&view.active.network));
-            exposures = view.active.network.exposures(&table, held.cache.bmc_addresses());
+            exposures = view.active.network.exposures(&table, view.active.network.open_bmcs(&held.cache));
         }
         let total = u32::try_from(overlaps.len() + exposures.len()).unwrap_or(u32::MAX);
         let all =
@@ -132,7 +132,7 @@ impl Operations {
     }
 
     /// Reads what the site holds itself, for a change that gives addresses to a tenant.
-    pub(in crate::ops) async fn own_claims<'a>(
+    pub(super) async fn own_claims<'a>(
         &self,
         tx: &mut Tx,
         cache: &'a SiteCache,
@@ -146,12 +146,12 @@ impl Operations {
     }
 
     /// Returns true if tenants can reach a BMC of these hosts.
-    pub(in crate::ops) fn has_open_bmc(&self, hosts: &[site::HostSpec]) -> bool {
+    pub(super) fn has_open_bmc(&self, hosts: &[site::HostSpec]) -> bool {
         self.rollouts.network().is_some_and(|network| !network.exposures(&Claims::default(), bmcs_of(hosts)).is_empty())
     }
 
     /// Wakes the driver `claims` if it can begin to close the BMCs of these new hosts at once.
-    pub(in crate::ops) fn ask_for_walls(&self, hosts: &[site::HostSpec]) {
+    pub(super) fn ask_for_walls(&self, hosts: &[site::HostSpec]) {
         let can_begin =
             self.rollouts.fleet.view().is_some_and(|view| view.has_automatic_walls() && view.target.is_none());
         if can_begin && self.has_open_bmc(hosts) {
@@ -160,7 +160,7 @@ impl Operations {
     }
 
     /// Returns a warning for each network in which tenants can reach BMCs of these hosts.
-    pub(in crate::ops) async fn open_bmc_warnings(&self, hosts: &[site::HostSpec]) -> Result<Vec<String>, OpError> {
+    pub(super) async fn open_bmc_warnings(&self, hosts: &[site::HostSpec]) -> Result<Vec<String>, OpError> {
         let Some(view) = self.rollouts.fleet.view() else { return Ok(Vec::new()) };
         if !self.has_open_bmc(hosts) {
             return Ok(Vec::new());
