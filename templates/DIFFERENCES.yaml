@@ -102,6 +102,9 @@
 - what: A bridged port with IPv6 does not pass DHCPv6 requests to the overlay.
   why: The DHCPv6 server of another DPU would answer with the address of its own host.
 
+- what: A profile that leaks host routes to the underlay also leaks IPv6 links, where that opens them to no other tenant.
+  why: The list for IPv6 is empty in the reference pairs, so no reply finds its way back to the host.
+
 - what: HBN versions are compared as numbers.
   why: NICo's templates compare them as text, where 10.0 is older than 2.3.
 

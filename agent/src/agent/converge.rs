@@ -49,7 +49,7 @@ impl Agent {
         let Some(target) = self.desired.target() else { return };
         if self.plan_for(target).is_empty() {
             self.dpu.at_target(&target.files.expected);
-            return self.desired.templates().clone_into(&mut self.running_templates);
+            return self.note_running_templates();
         }
         if let Some(reason) = self.why_not(target) {
             return self.dpu.failed(self.dpu.is_verified(), reason);
@@ -66,7 +66,7 @@ impl Agent {
             Ok(runs) => {
                 self.retry.reset();
                 self.desired.runs_as(runs);
-                return self.desired.templates().clone_into(&mut self.running_templates);
+                return self.note_running_templates();
             }
             Err(fault) => fault,
         };
@@ -92,6 +92,11 @@ impl Agent {
         tracing::error!("{reason}; next try in {} s", pause.as_secs_f32());
         self.dpu.failed(self.dpu.is_verified(), reason);
         self.release.invalidate_if_unknown();
+    }
+
+    fn note_running_templates(&mut self) {
+        self.desired.note_running_templates();
+        self.desired.templates().clone_into(&mut self.running_templates);
     }
 
     fn last_resort(&self) -> Option<Target> {

@@ -3,7 +3,7 @@
 use std::{
     fs, io,
     io::{IsTerminal as _, Write as _},
-    net::Ipv4Addr,
+    net::{Ipv4Addr, SocketAddrV4},
     os::unix::fs::{OpenOptionsExt as _, PermissionsExt as _},
     path::{Path, PathBuf},
     process::ExitCode,
@@ -12,8 +12,8 @@ use std::{
 use agent::{
     Settings,
     render::{
-        self, Dhcp, DhcpServer, DhcpSettings, Environment, HbnVersion, MetadataInterface, NetworkConfig, RenderedFiles,
-        Templates,
+        self, Dhcp, DhcpServer, DhcpSettings, Environment, HbnVersion, MetadataInterface, NetworkConfig, ProvedFiles,
+        RenderedFiles, Templates,
     },
 };
 use anyhow::{Context as _, bail};
@@ -46,6 +46,9 @@ pub(crate) struct Render {
     /// Directory of templates; those that it lacks are the built-in ones.
     #[arg(long, value_name = "DIR")]
     templates: Option<PathBuf>,
+    /// Fail, instead of warning, if the templates lose a way that the response permits.
+    #[arg(long)]
+    strict: bool,
     /// Write the built-in templates to this directory, as a start for your own.
     #[arg(long, value_name = "DIR", exclusive = true)]
     save_templates: Option<PathBuf>,
@@ -87,8 +90,11 @@ impl Render {
         }
         let environment = self.environment(settings);
         let templates = self.templates(settings)?;
+        let listen = settings.map_or(&[][..], |settings| &settings.metadata.listen);
         if self.only == Some(Only::Policy) {
-            let listen = settings.map_or(&[][..], |settings| &settings.metadata.listen);
+            if self.strict {
+                self.render(&environment, listen, &templates)?;
+            }
             let text = match self.response.as_deref().filter(|_| !self.isolated) {
                 Some(response) => render::policy_for(&read(response)?, &environment, listen, &templates)?,
                 None => render::policy(listen, &templates)?,
@@ -96,7 +102,7 @@ impl Render {
             self.print(&[(Only::Policy, "", &text)]).context("cannot print the file")?;
             return Ok(ExitCode::SUCCESS);
         }
-        let files = self.render(&environment, &templates)?;
+        let files = self.render(&environment, listen, &templates)?;
         let files = named(&files, environment.dhcp.server);
         match &self.out {
             Some(dir) => {
@@ -147,13 +153,26 @@ impl Render {
         })
     }
 
-    fn render(&self, environment: &Environment, templates: &Templates) -> anyhow::Result<RenderedFiles> {
+    fn render(
+        &self,
+        environment: &Environment,
+        listen: &[SocketAddrV4],
+        templates: &Templates,
+    ) -> anyhow::Result<RenderedFiles> {
         let config = self.response.as_deref().map(read).transpose()?;
-        let files = match (self.isolated, &config) {
-            (false, Some(config)) => render::files(config, environment, templates)?,
-            (true, config) => render::isolated(environment, config.as_ref().map(NetworkConfig::underlay), templates)?,
+        let ProvedFiles { files, lost_ways, .. } = match (self.isolated, &config) {
+            (false, Some(config)) => render::proved_files(config, environment, listen, templates)?,
+            (true, config) => {
+                render::proved_isolation(environment, config.as_ref().map(NetworkConfig::underlay), templates)?
+            }
             (false, None) => bail!("no response is given"),
         };
+        for way in &lost_ways {
+            eprintln!("warning: a permitted way is lost: {}", types::one_line(way));
+        }
+        if self.strict && !lost_ways.is_empty() {
+            bail!("a DPU takes these templates only with consent to the ways that they lose");
+        }
         Ok(files)
     }
 

@@ -1,6 +1,7 @@
 //! The desired configuration: the controller's last usable instruction, and the files rendered from it. `agent` updates
 //! it, `apply` uses the [`Target`].
 
+mod consent;
 mod former_rules;
 mod render_guard;
 mod source;
@@ -13,11 +14,10 @@ use proto::forge::ManagedHostNetworkConfigResponse;
 use crate::{
     Settings,
     controller::Instruction,
-    render::{
-        self, Duties, Environment, HbnVersion, HostInterfaces, NetworkConfig, RenderedFiles, Templates, Underlay,
-    },
-    state::{Digest, Intent, IntentFile, Versions},
+    render::{self, Duties, Environment, HbnVersion, HostInterfaces, NetworkConfig, ProvedFiles, Templates, Underlay},
+    state::{AppliedDir, Digest, Intent, IntentFile, Versions},
 };
+use consent::{CONSENT_FILE, RunningTemplates, summary};
 use former_rules::with_former_rules;
 use render_guard::RenderGuard;
 use source::Source;
@@ -30,6 +30,10 @@ pub(crate) struct Desired {
     /// The templates for a response that has none.
     own: Arc<Source>,
     takes_templates: bool,
+    /// The operator agrees to the ways that the DPU's own templates lose.
+    own_may_lose: bool,
+    running: RunningTemplates,
+    metadata_listeners: Vec<SocketAddrV4>,
     /// The last templates that the controller sent.
     sent: Option<Arc<Source>>,
     last_crash: Option<String>,
@@ -66,8 +70,11 @@ impl Desired {
             tracing::warn!("the stored response of the controller is not usable ({error}); waiting for a new one");
             None
         });
-        Self {
+        let mut desired = Self {
             environment: settings.environment(),
+            own_may_lose: settings.templates.dir.as_ref().is_some_and(|dir| dir.join(CONSENT_FILE).exists()),
+            running: RunningTemplates::open(&state_dir),
+            metadata_listeners: settings.metadata.listen.clone(),
             state_dir,
             own: Arc::new(own),
             takes_templates: settings.updates.templates && settings.templates.dir.is_none(),
@@ -78,7 +85,49 @@ impl Desired {
             stored: true,
             target: None,
             unusable: None,
+        };
+        desired.infer_running_templates();
+        desired
+    }
+
+    /// An agent up to 0.4.0 has not recorded which templates it ran. They are taken to be those of its last intent.
+    fn infer_running_templates(&mut self) {
+        if self.running.is_known() || AppliedDir::new(&self.state_dir).marker().is_none() {
+            return;
         }
+        let digest = match self.last().and_then(|last| last.software.as_ref()) {
+            Some(sent) if self.takes_templates => sent.templates_sha256.clone(),
+            _ => self.own.digest.clone(),
+        };
+        self.running.set(&digest);
+    }
+
+    /// Records that the target's templates run. A cut-off does not show which ways they lose, so it does not count.
+    pub(crate) fn note_running_templates(&mut self) {
+        if let Some(rendered) = self.target.as_ref().filter(|rendered| !rendered.target.cuts_off_host()) {
+            self.running.set(&rendered.source.digest);
+        }
+        self.running.store();
+    }
+
+    /// Words the permitted ways that the target loses, if there are any.
+    pub(crate) fn lost_ways(&self) -> Option<String> {
+        self.target().filter(|target| !target.lost_ways.is_empty()).map(|target| summary(&target.lost_ways))
+    }
+
+    /// Refuses a target that loses ways, unless its templates run already or the operator has agreed.
+    fn admit(&self, target: Target, intent: &Intent, source: &Source) -> Result<Target, String> {
+        let sent = intent.last().and_then(|last| last.software.as_ref());
+        let has_consent =
+            if self.takes_templates { sent.is_some_and(|sent| sent.allow_losses) } else { self.own_may_lose };
+        if target.lost_ways.is_empty() || has_consent || source.is_built_in() || self.running.are(&source.digest) {
+            return Ok(target);
+        }
+        let how = match self.takes_templates {
+            true => "roll them out with --allow-losses".to_owned(),
+            false => format!("create the file `{CONSENT_FILE}` in `templates.dir`, and restart the agent"),
+        };
+        Err(format!("the new templates lose permitted ways (if that is meant, {how}): {}", summary(&target.lost_ways)))
     }
 
     /// Sets the detected release of HBN, for which files are rendered from now on.
@@ -193,7 +242,7 @@ impl Desired {
     /// The target for an intent, or its error. Both, if the host has to be cut off in another way: with the built-in
     /// templates, or else by isolation.
     fn usable_target(&self, intent: &Intent, source: &Source) -> (Option<Target>, Option<String>) {
-        match self.target_of(intent, source) {
+        match self.target_of(intent, source).and_then(|target| self.admit(target, intent, source)) {
             Ok(target) => (Some(target), None),
             Err(reason) if intent.cuts_off_host() => {
                 tracing::error!("the host is cut off with the built-in templates: {reason}");
@@ -214,29 +263,29 @@ impl Desired {
     }
 
     fn target_of(&self, intent: &Intent, source: &Source) -> Result<Target, String> {
-        let files = source.render(|templates| self.render(intent, templates))?;
+        let ProvedFiles { files, lost_ways } = source.render(|templates| self.render(intent, templates))?;
         let Intent::Config(response) = intent else { return Ok(files.into()) };
         let config = NetworkConfig::try_from(&**response).map_err(|error| error.to_string())?;
         let Underlay { asn, route_servers, password, .. } = config.underlay();
         let sessions = format!("{asn} {route_servers:?} {:?}", password.as_ref().map(|password| password.reveal()));
         let underlay = Some(Digest::of(&[sessions.as_bytes(), source.digest.as_bytes()]));
-        Ok(Target { duties: Duties::of(&config, &self.environment), underlay, ..files.into() })
+        Ok(Target { duties: Duties::of(&config, &self.environment), underlay, lost_ways, ..files.into() })
     }
 
-    fn render(&self, intent: &Intent, templates: &Templates) -> Result<RenderedFiles, String> {
+    fn render(&self, intent: &Intent, templates: &Templates) -> Result<ProvedFiles, String> {
         let files = match intent {
             Intent::Isolated { last } => {
                 let underlay = last.as_deref().and_then(|last| Underlay::try_from(last).ok());
-                render::isolated(&self.environment, underlay.as_ref(), templates)
+                render::proved_isolation(&self.environment, underlay.as_ref(), templates)
             }
             Intent::Config(response) => {
                 let config = NetworkConfig::try_from(&**response).map_err(|error| error.to_string())?;
-                let files = render::files(&config, &self.environment, templates);
+                let files = render::proved_files(&config, &self.environment, &self.metadata_listeners, templates);
                 // More links than the DPU has is a fault of the site's configuration, and health checks show it.
                 let asked = response.min_dpu_functioning_links.and_then(|links| usize::try_from(links).ok());
-                files.map(|mut files| {
-                    files.expected.min_links = asked.unwrap_or(files.expected.min_links);
-                    files
+                files.map(|mut proved| {
+                    proved.files.expected.min_links = asked.unwrap_or(proved.files.expected.min_links);
+                    proved
                 })
             }
         };

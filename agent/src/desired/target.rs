@@ -18,6 +18,8 @@ pub(crate) struct Target {
     pub(crate) underlay: Option<Digest>,
     /// How its NVUE text differs from the rendered one.
     pub(crate) detours: Vec<Detour>,
+    /// Its templates lose these ways, which the configuration permits.
+    pub(crate) lost_ways: Vec<String>,
 }
 
 impl Target {
@@ -55,7 +57,16 @@ impl From<RenderedFiles> for Target {
         });
         let nvue = Digest::of(&[files.nvue.as_bytes()]);
         let versions = files.acknowledge.as_ref().map(Versions::from);
-        Self { files, nvue, dhcp, versions, duties: Duties::default(), underlay: None, detours: Vec::new() }
+        Self {
+            files,
+            nvue,
+            dhcp,
+            versions,
+            duties: Duties::default(),
+            underlay: None,
+            detours: Vec::new(),
+            lost_ways: Vec::new(),
+        }
     }
 }
 

@@ -50,19 +50,9 @@ pub(crate) fn judge(reading: &BgpReading, expected: &Expectations, findings: &mu
     let evpn = Sessions::of(summary, Family::L2VpnEvpn);
     links(expected, findings);
     uplinks(&ipv4, &evpn, expected, findings);
-    for server in &expected.route_servers {
-        let server = server.to_string();
-        match evpn.session(&server) {
-            Session::Up => findings.success(Probe::BgpPeeringRouteServer, Some(&server)),
-            Session::Unknown => {}
-            Session::Faulty(fault) => {
-                findings.alert(Probe::BgpPeeringRouteServer, Some(&server), Severity::Critical, fault)
-            }
-        }
-    }
-    for sessions in [&ipv4, &evpn] {
-        sessions.report_unnamed(&summary.notes, findings);
-    }
+    let of_evpn = route_servers(&evpn, expected, findings);
+    ipv4.report_unnamed(&summary.notes, Severity::Critical, findings);
+    evpn.report_unnamed(&summary.notes, of_evpn, findings);
     unexpected(summary, expected, findings);
     unused_families(summary, findings);
     if summary.tables.is_empty() && !summary.notes.is_empty() {
@@ -133,6 +123,23 @@ fn uplinks(ipv4: &Sessions<'_>, evpn: &Sessions<'_>, expected: &Expectations, fi
             }
         }
     }
+}
+
+/// Checks the session with each route server, and returns how grave the loss of one is. Each server has all routes, so
+/// while one works, only redundancy is lost.
+fn route_servers(evpn: &Sessions<'_>, expected: &Expectations, findings: &mut Findings) -> Severity {
+    let servers: Vec<String> = expected.route_servers.iter().map(IpAddr::to_string).collect();
+    let established = servers.iter().filter(|server| !matches!(evpn.session(server), Session::Faulty(_))).count();
+    let (unnamed_failures, _) = evpn.failed();
+    let severity = if established > unnamed_failures { Severity::Notice } else { Severity::Critical };
+    for server in &servers {
+        match evpn.session(server) {
+            Session::Up => findings.success(Probe::BgpPeeringRouteServer, Some(server)),
+            Session::Unknown => {}
+            Session::Faulty(fault) => findings.alert(Probe::BgpPeeringRouteServer, Some(server), severity, fault),
+        }
+    }
+    severity
 }
 
 fn unexpected(summary: &BgpSummary, expected: &Expectations, findings: &mut Findings) {
@@ -240,14 +247,14 @@ impl<'a> Sessions<'a> {
     }
 
     /// Raises an alert for failed sessions that FRR does not name.
-    fn report_unnamed(&self, notes: &[String], findings: &mut Findings) {
+    fn report_unnamed(&self, notes: &[String], severity: Severity, findings: &mut Findings) {
         let (Some(table), (failed @ 1.., up)) = (self.table, self.failed()) else { return };
         if failed < up {
             let (family, notes) = (table.family.name(), notes.join("; "));
             let message = format!(
                 "{failed} of {up} sessions that are Established failed in {family}, which ones is not known: {notes}"
             );
-            findings.alert(Probe::BgpStats, Some(family), Severity::Critical, message);
+            findings.alert(Probe::BgpStats, Some(family), severity, message);
         }
     }
 }

@@ -1,6 +1,10 @@
 //! Renders all files for one configuration, with what health checks should find once it runs.
 
-use std::{collections::BTreeSet, fmt, net::IpAddr};
+use std::{
+    collections::BTreeSet,
+    fmt,
+    net::{IpAddr, SocketAddrV4},
+};
 
 use serde::{Deserialize, Serialize};
 
@@ -10,6 +14,8 @@ use super::{
     dhcp::{self, Dhcp},
     error::RenderError,
     nvue,
+    policy::{self, policy_for},
+    proof::lost_by_policy_file,
 };
 
 /// All files for one configuration of a DPU, and what to expect once it runs.
@@ -64,7 +70,17 @@ pub struct TenantPeer {
     pub address: IpAddr,
 }
 
-/// The files for a configuration.
+/// Files that keep the site's walls, with the permitted ways that they lose.
+#[derive(Debug, Clone)]
+#[non_exhaustive]
+pub struct ProvedFiles {
+    /// The rendered files.
+    pub files: RenderedFiles,
+    /// Each line names a way and why it is lost. The built-in templates lose none.
+    pub lost_ways: Vec<String>,
+}
+
+/// The files for a configuration. [`proved_files`] also says which ways they lose.
 ///
 /// # Errors
 /// If a template fails or renders a text that NVUE or the DHCP server would not take.
@@ -73,17 +89,46 @@ pub fn files(
     environment: &Environment,
     templates: &Templates,
 ) -> Result<RenderedFiles, RenderError> {
-    without_password(config.underlay(), |underlay| match underlay {
+    Ok(nvue_and_dhcp(config, environment, templates)?.files)
+}
+
+/// Returns the files for a configuration, and the ways that they and the policy file lose. The agent serves metadata at
+/// the addresses `metadata`.
+///
+/// # Errors
+/// Fails as [`files`] does.
+pub fn proved_files(
+    config: &NetworkConfig,
+    environment: &Environment,
+    metadata: &[SocketAddrV4],
+    templates: &Templates,
+) -> Result<ProvedFiles, RenderError> {
+    let mut proved = nvue_and_dhcp(config, environment, templates)?;
+    if config.quarantined {
+        return Ok(proved);
+    }
+    proved.lost_ways.extend(dhcp::lost_ways(&proved.files.dhcp, config, environment));
+    // A policy file that fails is replaced by the built-in one, which loses nothing and can take long to render.
+    if !templates.is_built_in(policy::TEMPLATE)
+        && let Ok(policy) = policy_for(config, environment, metadata, templates)
+    {
+        proved.lost_ways.extend(lost_by_policy_file(&policy, config, metadata));
+    }
+    Ok(proved)
+}
+
+fn nvue_and_dhcp(
+    config: &NetworkConfig,
+    environment: &Environment,
+    templates: &Templates,
+) -> Result<ProvedFiles, RenderError> {
+    without_password(config.underlay(), &|underlay| match underlay {
         None => all(config, environment, templates),
         Some(underlay) => all(&NetworkConfig { underlay, ..config.clone() }, environment, templates),
     })
 }
 
-pub(crate) fn all(
-    config: &NetworkConfig,
-    environment: &Environment,
-    templates: &Templates,
-) -> Result<RenderedFiles, RenderError> {
+fn all(config: &NetworkConfig, environment: &Environment, templates: &Templates) -> Result<ProvedFiles, RenderError> {
     let oldest = HbnVersion::oldest();
     if let Some(version) = environment.hbn_version.clone().filter(|version| *version < oldest) {
         return Err(RenderError::OldHbn { version, oldest });
@@ -102,8 +147,8 @@ pub(crate) fn all(
     let nvue = nvue::render(config, environment, templates)?;
     let dhcp = dhcp::render(config, environment, templates)?;
     let dhcp_served = matches!(dhcp, Dhcp::Serve(_));
-    Ok(RenderedFiles {
-        nvue,
+    let files = RenderedFiles {
+        nvue: nvue.text,
         dhcp,
         acknowledge: Some(config.acknowledge.clone()),
         expected: Expectations {
@@ -115,7 +160,8 @@ pub(crate) fn all(
             dhcp_served,
             isolated: false,
         },
-    })
+    };
+    Ok(ProvedFiles { files, lost_ways: nvue.lost_ways })
 }
 
 /// The files that isolate the host: no tenant networks, no routes of the host, no DHCP. The underlay stays up, as far
@@ -128,14 +174,30 @@ pub fn isolated(
     underlay: Option<&Underlay>,
     templates: &Templates,
 ) -> Result<RenderedFiles, RenderError> {
-    let nvue = match underlay {
-        None => nvue::isolated(environment, None, templates)?,
-        Some(known) => without_password(known, |masked| {
-            nvue::isolated(environment, Some(masked.as_ref().unwrap_or(known)), templates)
-        })?,
-    };
-    Ok(RenderedFiles {
-        nvue,
+    Ok(proved_isolation(environment, underlay, templates)?.files)
+}
+
+/// Returns the files that isolate the host, and what they lose of the DPU's own way to the site.
+///
+/// # Errors
+/// Fails as [`isolated`] does.
+pub fn proved_isolation(
+    environment: &Environment,
+    underlay: Option<&Underlay>,
+    templates: &Templates,
+) -> Result<ProvedFiles, RenderError> {
+    let Some(known) = underlay else { return isolation(environment, None, templates) };
+    without_password(known, &|masked| isolation(environment, masked.as_ref().or(underlay), templates))
+}
+
+fn isolation(
+    environment: &Environment,
+    underlay: Option<&Underlay>,
+    templates: &Templates,
+) -> Result<ProvedFiles, RenderError> {
+    let nvue = nvue::isolated(environment, underlay, templates)?;
+    let files = RenderedFiles {
+        nvue: nvue.text,
         dhcp: dhcp::stopped(environment, templates)?,
         acknowledge: None,
         expected: Expectations {
@@ -143,17 +205,25 @@ pub fn isolated(
             isolated: true,
             ..Expectations::default()
         },
-    })
+    };
+    Ok(ProvedFiles { files, lost_ways: nvue.lost_ways })
 }
 
-/// Renders without revealing the password in errors: a fault is reported as it occurs with a dummy password. A template
-/// can write the password in any form, so masking it in the error's text would not be safe.
-fn without_password<T>(
+/// Renders without revealing the password: a fault or a lost way is reported as it occurs with a dummy password. A
+/// template can write the password in any form, so masking it in the text would not be safe.
+fn without_password(
     underlay: &Underlay,
-    render: impl Fn(Option<Underlay>) -> Result<T, RenderError>,
-) -> Result<T, RenderError> {
-    render(None).map_err(|fault| match underlay.masked() {
-        None => fault,
-        Some(masked) => render(Some(masked)).err().unwrap_or_else(|| fault.of_password()),
-    })
+    render: &dyn Fn(Option<Underlay>) -> Result<ProvedFiles, RenderError>,
+) -> Result<ProvedFiles, RenderError> {
+    let Some(masked) = underlay.masked() else { return render(None) };
+    let mut proved = match render(None) {
+        Ok(proved) if proved.lost_ways.is_empty() => return Ok(proved),
+        Ok(proved) => proved,
+        Err(fault) => return Err(render(Some(masked)).err().unwrap_or_else(|| fault.of_password())),
+    };
+    proved.lost_ways = render(Some(masked)).map(|masked| masked.lost_ways).unwrap_or_default();
+    if proved.lost_ways.is_empty() {
+        proved.lost_ways.push("between the DPU and the site: the template alters this password".to_owned());
+    }
+    Ok(proved)
 }

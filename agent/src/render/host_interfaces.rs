@@ -52,6 +52,11 @@ impl HostInterfaces {
         *known = known.take().zip(sources).map(|(known, more)| &known | &more);
     }
 
+    /// Returns true if the host has ports, and none of them is in the VRF of a routed VPC.
+    pub(super) fn are_bridged(&self) -> bool {
+        !self.0.is_empty() && !self.0.keys().any(|name| name.starts_with("vpc_"))
+    }
+
     pub(super) fn iter(&self) -> impl Iterator<Item = (&str, Option<&BTreeSet<IpNet>>)> {
         self.0.iter().map(|(name, sources)| (name.as_str(), sources.as_ref()))
     }

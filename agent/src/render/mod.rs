@@ -27,7 +27,9 @@ pub use environment::{
     DhcpServer, DhcpServerError, DhcpSettings, Environment, HbnVersion, HbnVersionError, MetadataInterface,
 };
 pub use error::RenderError;
-pub use files::{Expectations, RenderedFiles, TenantPeer, files, isolated};
+pub use files::{
+    Expectations, ProvedFiles, RenderedFiles, TenantPeer, files, isolated, proved_files, proved_isolation,
+};
 pub(crate) use host_interfaces::HostInterfaces;
 pub(crate) use nvue::Detour;
 pub use nvue::NvueFile;

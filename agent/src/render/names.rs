@@ -1,9 +1,19 @@
-//! HBN's names of interfaces, on which NVUE's file and the DHCP server's have to agree. For this module.
+//! The names, addresses and ports on which the rendered files and their proofs have to agree.
 
 use super::{
     Environment,
     config::{Function, Port},
 };
+
+/// The address of the metadata service's gateway, on HBN's side of the link to it.
+pub(super) const METADATA_ADDRESS: &str = "169.254.169.253/30";
+
+pub(super) const BGP_PORT: u16 = 179;
+
+/// Returns the UDP port of the DHCP server of a family.
+pub(super) const fn dhcp_port(ipv6: bool) -> u16 {
+    if ipv6 { 547 } else { 67 }
+}
 
 /// HBN's name for a port.
 pub(super) fn port_name(port: &Port, environment: &Environment) -> String {

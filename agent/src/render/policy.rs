@@ -7,13 +7,14 @@ use serde::Serialize;
 
 use super::{Environment, NetworkConfig, TemplateError, Templates, host_interfaces::HostInterfaces, proof};
 
-const TEMPLATE: &str = "hbn/host-facing.rules.j2";
+pub(super) const TEMPLATE: &str = "hbn/host-facing.rules.j2";
 
 #[derive(Serialize)]
 struct PolicyContext<'a> {
     metadata_listeners: Vec<Listener>,
     host_interfaces: Vec<Interface<'a>>,
     wildcards: bool,
+    bridged: bool,
 }
 
 #[derive(Serialize)]
@@ -69,7 +70,8 @@ pub(crate) fn policy_of(
         Interface { name, ipv4_sources: of_family(false), ipv6_sources: of_family(true) }
     });
     let (metadata_listeners, host_interfaces) = (metadata.iter().map(listener).collect(), host_interfaces.collect());
-    let text = templates.render(TEMPLATE, PolicyContext { metadata_listeners, host_interfaces, wildcards })?;
+    let context = PolicyContext { metadata_listeners, host_interfaces, wildcards, bridged: interfaces.are_bridged() };
+    let text = templates.render(TEMPLATE, context)?;
     proof::policy_file(&text, interfaces, metadata, wildcards).map_err(|hole| TemplateError {
         file: TEMPLATE.into(),
         line: 0,

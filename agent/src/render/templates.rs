@@ -44,6 +44,7 @@ const KNOWN_NAMES: &[&str] = &[
     "after_kept_interfaces",
     "anycast",
     "asn",
+    "bridged",
     "dhcpv6_preference",
     "dict",
     "evpn_on_uplinks",
@@ -60,6 +61,7 @@ const KNOWN_NAMES: &[&str] = &[
     "kea_leases",
     "kept_interfaces",
     "leaked_gateways",
+    "leaked_ipv6_links",
     "lease_secs",
     "loopback",
     "metadata",
@@ -193,6 +195,12 @@ impl Templates {
             engine.add_template_owned(name, text).map_err(|error| template_error(name, &error))?;
         }
         Ok(Self { engine })
+    }
+
+    /// Returns true if a template without marks has the text of the built-in one.
+    pub(super) fn is_built_in(&self, name: &str) -> bool {
+        let Ok(template) = self.engine.get_template(name) else { return false };
+        Self::shipped().any(|(shipped, text)| shipped == name && text == template.source())
     }
 
     /// The text of a template for JSON, which must be plain JSON: not all readers accept comments.

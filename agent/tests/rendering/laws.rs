@@ -18,7 +18,7 @@ use testbed::{AccessLists, Probe};
 
 use super::{
     generated::{placed, response},
-    responses::{TEMPLATES, names},
+    responses::{TEMPLATES, lossless, names},
 };
 
 fn environment(server: DhcpServer) -> Environment {
@@ -30,7 +30,7 @@ fn environment(server: DhcpServer) -> Environment {
 
 fn rendered(response: &ManagedHostNetworkConfigResponse, server: DhcpServer) -> RenderedFiles {
     let config = NetworkConfig::try_from(response).unwrap_or_else(|error| panic!("{error}"));
-    render::files(&config, &environment(server), &TEMPLATES).unwrap_or_else(|error| panic!("{error}"))
+    lossless(&config, &environment(server))
 }
 
 /// Every scalar of a document with its path, as the YAML 1.2 reader sees it.

@@ -13,3 +13,4 @@ mod lists;
 mod pairs;
 mod proof;
 mod responses;
+mod ways;

@@ -23,7 +23,14 @@ pub(crate) fn environment() -> Environment {
 
 pub(crate) fn files(response: &ManagedHostNetworkConfigResponse) -> RenderedFiles {
     let config = NetworkConfig::try_from(response).unwrap_or_else(|error| panic!("{error}"));
-    render::files(&config, &environment(), &TEMPLATES).unwrap_or_else(|error| panic!("{error}"))
+    lossless(&config, &environment())
+}
+
+/// Renders with the built-in templates, which must not lose a way of any configuration.
+pub(crate) fn lossless(config: &NetworkConfig, environment: &Environment) -> RenderedFiles {
+    let proved = render::proved_files(config, environment, &[], &TEMPLATES).unwrap_or_else(|error| panic!("{error}"));
+    assert_eq!(proved.lost_ways, [""; 0]);
+    proved.files
 }
 
 pub(crate) fn settings(response: &ManagedHostNetworkConfigResponse) -> Value {

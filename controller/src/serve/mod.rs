@@ -9,6 +9,7 @@ mod checked;
 mod development;
 mod drivers;
 mod error;
+mod example_dpus;
 mod first_release;
 mod fit;
 mod health;

@@ -80,6 +80,7 @@ impl Hbn {
         let answer = run_nv(dir, NvArgs::try_parse_from(["nv"].iter().chain(&verb))?)?;
         if verb.starts_with(&["config", "apply"]) {
             self.program(&Model::of(&Revisions::open(dir)?.running()?, self.0.number)?)?;
+            self.filter_frames(dir)?;
         }
         Ok(answer)
     }
@@ -87,7 +88,17 @@ impl Hbn {
     fn acltool(&self, dir: &DpuDir, words: &[String]) -> Result<Answer> {
         let answer = run_acltool(dir, words)?;
         self.load(&Filters::of_policy(&dir.installed_policy().unwrap_or_default())?)?;
+        self.filter_frames(dir)?;
         Ok(answer)
+    }
+
+    /// Loads the policy's rules for frames. They matter only with a segment, which user-mode Linux never gets.
+    fn filter_frames(&self, dir: &DpuDir) -> Result<()> {
+        if !self.model()?.links.has_segment() {
+            return Ok(());
+        }
+        let rules = Filters::frame_rules(&dir.installed_policy().unwrap_or_default());
+        inside(self.0.name, || run("ebtables-nft-restore", &rules).map(drop))
     }
 
     /// Changes what differs. FRR is restarted for a new configuration.

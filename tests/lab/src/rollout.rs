@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use testbed::workspace;
 
 use crate::{
-    scenario::{Build, Rollout},
+    scenario::{Build, Refusal, Rollout},
     site::{Product, merge},
     table::Row,
 };
@@ -15,8 +15,12 @@ use crate::{
 impl Rollout {
     /// Waits for its end, which the row judges.
     pub(crate) fn run(&self, product: &Product) -> Result<Row> {
-        let applied =
-            product.sitectl(format!("rollout apply --wait{} {}", self.files(product)?, self.with).trim_end())?;
+        let command = format!("rollout apply --wait{} {}", self.files(product)?, self.with);
+        if let Some(because) = &self.refused {
+            let sitectl = Some(command.trim_end().to_owned());
+            return Refusal { sitectl, network: None, because: because.clone() }.run(product);
+        }
+        let applied = product.sitectl(command.trim_end())?;
         let json = |line: &str| -> Result<Value> {
             Ok(serde_json::from_str(&product.sitectl(line)?.map_err(anyhow::Error::msg)?)?)
         };
@@ -39,6 +43,10 @@ impl Rollout {
     /// Writes what is rolled out, and returns the arguments that name it.
     fn files(&self, product: &Product) -> Result<String> {
         let (dir, mut arguments) = (product.directory().join("rollout"), String::new());
+        // An earlier step's template must not come along.
+        if dir.exists() {
+            fs::remove_dir_all(&dir)?;
+        }
         let mut write = |option: &str, name: &str, below: &str, content: &[u8]| -> Result<()> {
             let path = if below.is_empty() { dir.join(name) } else { dir.join(name).join(below) };
             fs::create_dir_all(path.parent().context("a file without directory")?)?;

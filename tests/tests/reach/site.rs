@@ -191,8 +191,9 @@ impl Site {
     pub(crate) async fn rendered(&self, dpu: (usize, usize)) -> Result<String, String> {
         let config = NetworkConfig::try_from(&self.response(dpu, true).await).map_err(|error| error.to_string())?;
         let dhcp = DhcpSettings { ipv6: true, ..Default::default() };
-        let files = render::files(&config, &Environment { dhcp, ..Default::default() }, &TEMPLATES);
-        files.map(|files| files.nvue).map_err(|error| error.to_string())
+        let proved = render::proved_files(&config, &Environment { dhcp, ..Default::default() }, &[], &TEMPLATES);
+        let proved = proved.map_err(|error| error.to_string())?;
+        if proved.lost_ways.is_empty() { Ok(proved.files.nvue) } else { Err(proved.lost_ways.join("\n")) }
     }
 
     pub(crate) async fn lists(&self, n: usize) -> AccessLists {

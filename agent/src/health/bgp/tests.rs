@@ -191,7 +191,7 @@ fn route_servers_are_looked_at_one_by_one() {
     let reading = BgpReading::Summary(bgp_json(text).unwrap());
     assert_eq!(
         alerts(&reading, &expected(&["192.0.2.67", "192.0.2.68"], &[])),
-        ["BgpPeeringRouteServer 192.0.2.68 c", "UnexpectedBgpPeer 198.51.100.9 c"]
+        ["BgpPeeringRouteServer 192.0.2.68 -", "UnexpectedBgpPeer 198.51.100.9 c"]
     );
 }
 
@@ -237,7 +237,7 @@ fn failed_sessions_that_are_only_counted_are_an_alert() {
         (0, 0, vec![]),
         (1, 0, vec!["BgpStats ipv4_unicast c"]),
         (2, 0, vec!["BgpPeeringTor p0_if c", "BgpPeeringTor p1_if c"]),
-        (0, 1, vec!["BgpStats l2_vpn_evpn c"]),
+        (0, 1, vec!["BgpStats l2_vpn_evpn -"]),
         (0, 2, vec!["BgpPeeringRouteServer 192.0.2.67 c", "BgpPeeringRouteServer 192.0.2.68 c"]),
     ] {
         let text = [silent(), BgpReading::Summary(bgp_text("no table\n").unwrap())];

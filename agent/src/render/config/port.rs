@@ -166,6 +166,28 @@ impl Port {
         let v6 = self.ipv6.as_ref().and_then(|ipv6| ipv6.address).map(IpAddr::from);
         self.address.map(IpAddr::from).into_iter().chain(v6)
     }
+
+    /// Returns the IPv4 gateway's address, with the length of its prefix.
+    pub(crate) fn ipv4_gateway(&self) -> Option<String> {
+        Some(self.gateway.as_ref()?.cidr(self.subnet.as_ref().and_then(Prefix::length)))
+    }
+
+    pub(crate) fn ipv6_gateway(&self) -> Option<&Prefix> {
+        self.ipv6.as_ref()?.gateway.as_ref()
+    }
+
+    /// Returns the gateway's addresses, IPv4 first.
+    pub(crate) fn gateways(&self) -> Vec<String> {
+        self.ipv4_gateway().into_iter().chain(self.ipv6_gateway().map(|gateway| gateway.cidr(None))).collect()
+    }
+
+    /// Returns the DPU's own addresses in a segment whose gateway all DPUs share.
+    pub(crate) fn svi_addresses(&self) -> Vec<String> {
+        let length = self.gateway.as_ref().and_then(Prefix::length).or(self.subnet.as_ref().and_then(Prefix::length));
+        let ipv6_length = self.ipv6_gateway().and_then(Prefix::length);
+        let ipv6 = self.ipv6.iter().flat_map(|ipv6| &ipv6.svi).map(|svi| svi.cidr(ipv6_length));
+        self.svi.iter().map(|svi| svi.cidr(length)).chain(ipv6).collect()
+    }
 }
 
 fn is_ipv6_only(message: &FlatInterfaceConfig) -> bool {

@@ -34,7 +34,7 @@ impl NetworkConfig {
         self.check_peers()
     }
 
-    fn is_fnn(&self) -> bool {
+    pub(crate) fn is_fnn(&self) -> bool {
         self.virtualization == Virtualization::Fnn
     }
 
@@ -67,7 +67,7 @@ impl NetworkConfig {
         Ok(())
     }
 
-    fn is_bridged(&self, port: &Port) -> bool {
+    pub(crate) fn is_bridged(&self, port: &Port) -> bool {
         !self.is_fnn() || port.layer2
     }
 

@@ -15,10 +15,10 @@ use crate::render::{
 /// One interface of the DPU with IPv6.
 #[derive(Debug, Serialize)]
 pub(crate) struct Ipv6Network {
-    interface: String,
-    subnet: IpNet,
+    pub(super) interface: String,
+    pub(super) subnet: IpNet,
     /// One, unless several ports share the interface.
-    addresses: Vec<Ipv6Addr>,
+    pub(super) addresses: Vec<Ipv6Addr>,
     mtu: Option<u16>,
     /// Whether the DPU is the host's default router: ETV has no IPv6 routes.
     routed: bool,

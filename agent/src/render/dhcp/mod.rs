@@ -6,12 +6,14 @@ mod isc;
 mod networks;
 mod nico;
 mod options;
+mod proof;
 
 use super::{DhcpServer, Environment, Templates, config::NetworkConfig, error::RenderError};
 
 pub use files::{ConfigFile, Dhcp, DhcpFiles};
 pub(super) use ipv6::{Ipv6Network, ipv6_networks};
-pub(super) use networks::interface;
+pub(super) use networks::{DEFAULT_MTU, interface};
+pub(super) use proof::lost_ways;
 
 /// The DHCP server's mode and files for a configuration.
 pub(super) fn render(

@@ -16,7 +16,7 @@ use crate::render::{
 };
 
 /// The MTU of hosts for which the controller names none.
-const DEFAULT_MTU: u16 = 1500;
+pub(in crate::render) const DEFAULT_MTU: u16 = 1500;
 
 /// One interface of the DPU, and the DHCP options of the hosts behind it.
 #[derive(Debug, Clone, Serialize)]

@@ -4,16 +4,17 @@ use serde::Serialize;
 
 use super::{
     acl::Acl,
-    file::text,
+    file::{ProvedText, text},
     lists::Lists,
     numbers::Numbers,
     port_name, svi_name,
-    values::{Base, METADATA_ADDRESS, Metadata, PrefixRule, base, gateways, port_index, prefix_rules},
+    values::{Base, Metadata, PrefixRule, base, port_index, prefix_rules},
 };
 use crate::render::{
     Environment, Templates,
     config::{Network, NetworkConfig},
     error::RenderError,
+    names::METADATA_ADDRESS,
     proof,
 };
 
@@ -52,7 +53,7 @@ pub(super) fn render(
     config: &NetworkConfig,
     environment: &Environment,
     templates: &Templates,
-) -> Result<String, RenderError> {
+) -> Result<ProvedText, RenderError> {
     let tenant = config.network == Network::Tenant;
     let metadata = environment.metadata_interface();
     let metadata = metadata.map(|interface| Metadata { interface, address: METADATA_ADDRESS, vrf: None });
@@ -71,7 +72,7 @@ pub(super) fn render(
             vlan,
             svi,
             vni: config.bridged_vni(port),
-            gateways: gateways(port),
+            gateways: port.gateways(),
             route: port.route.as_ref().map(|route| route.cidr(None)),
             inbound: attached.inbound,
             outbound: attached.outbound,

@@ -9,10 +9,17 @@ use crate::{
     render::{
         error::RenderError,
         marks::TemplateLine,
+        proof::Verdict,
         statements,
         templates::{TemplateError, Templates},
     },
 };
+
+/// NVUE's file, which keeps the walls.
+pub(crate) struct ProvedText {
+    pub(crate) text: String,
+    pub(crate) lost_ways: Vec<String>,
+}
 
 /// Renders a template to statements, and those to NVUE's YAML, which must parse back to the same settings and pass the
 /// lint and the proof of the walls.
@@ -20,8 +27,8 @@ pub(super) fn text(
     templates: &Templates,
     template: &str,
     context: impl Serialize,
-    prove: &dyn Fn(&Node) -> Result<(), String>,
-) -> Result<String, RenderError> {
+    prove: &dyn Fn(&Node) -> Verdict,
+) -> Result<ProvedText, RenderError> {
     let statements = templates.render(template, context)?;
     let root = statements::read(&statements).map_err(|error| {
         let fault = error.to_string();
@@ -32,8 +39,9 @@ pub(super) fn text(
     drop(root);
     match lint::read(&text) {
         Ok(read) if fingerprint(&read) == meant => {
-            prove(&read).map_err(|hole| located(template, None, format!("breaks the isolation policy: {hole}")))?;
-            Ok(text)
+            let lost_ways =
+                prove(&read).map_err(|hole| located(template, None, format!("breaks the isolation policy: {hole}")))?;
+            Ok(ProvedText { text, lost_ways })
         }
         Ok(_) => Err(RenderError::ReadsOtherwise { template: template.into() }),
         Err(error) => {

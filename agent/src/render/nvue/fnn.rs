@@ -6,16 +6,16 @@ use serde::Serialize;
 
 use super::{
     acl::Acl,
-    file::text,
+    file::{ProvedText, text},
     lists::{Attached, Lists},
     port_name, svi_name,
-    values::{Base, METADATA_ADDRESS, Metadata, PrefixRule, base, gateways, ipv4_gateway, port_index, prefix_rules},
+    values::{Base, Metadata, PrefixRule, base, port_index, prefix_rules},
 };
 use crate::render::{
     Environment, Templates,
     config::{Function, Network, NetworkConfig, Port, Prefix, RouteTarget, RoutingProfile},
     error::RenderError,
-    names::vrf_name,
+    names::{METADATA_ADDRESS, vrf_name},
     proof::{self, AllowedVrf},
 };
 
@@ -26,6 +26,7 @@ struct Fnn<'a> {
     ports: Vec<FnnPort>,
     vrfs: Vec<Vrf>,
     leaked_gateways: Vec<String>,
+    leaked_ipv6_links: Vec<PrefixRule>,
     acls: Vec<Acl>,
 }
 
@@ -93,7 +94,7 @@ pub(super) fn render(
     config: &NetworkConfig,
     environment: &Environment,
     templates: &Templates,
-) -> Result<String, RenderError> {
+) -> Result<ProvedText, RenderError> {
     let vpcs = vpcs(config);
     let physical = config.ports.iter().find(|port| port.function == Function::Physical);
     let metadata = environment.metadata_interface().zip(physical).map(|(interface, port)| Metadata {
@@ -109,12 +110,25 @@ pub(super) fn render(
         base: base(config, environment, metadata)?,
         ports: ports.collect::<Result<_, _>>()?,
         vrfs: vpcs.iter().map(|vpc| vrf(config, vpc)).collect::<Result<_, _>>()?,
-        leaked_gateways: leaked.filter_map(ipv4_gateway).collect(),
+        leaked_gateways: leaked.filter_map(Port::ipv4_gateway).collect(),
+        leaked_ipv6_links: leaked_ipv6_links(config)?,
         acls,
     };
     text(templates, "nvue/fnn.nv.j2", context, &|root| {
         proof::configured(root, config, environment, &allowed_vrfs(config))
     })
+}
+
+/// Numbers the IPv6 links whose routes the underlay gets. Ports of one segment share theirs.
+fn leaked_ipv6_links(config: &NetworkConfig) -> Result<Vec<PrefixRule>, RenderError> {
+    let mut links: Vec<Prefix> = Vec::new();
+    for port in &config.ports {
+        let Some(gateway) = port.ipv6_gateway() else { continue };
+        if config.leaks_link(port, gateway.net()) && links.iter().all(|link| link.net() != gateway.net()) {
+            links.push(gateway.clone().without_host_bits());
+        }
+    }
+    prefix_rules("leaked IPv6 links", &links, false, 1, true)
 }
 
 /// What the site has given the VRF of each VPC.
@@ -150,10 +164,6 @@ fn port_view(
     attached: Attached,
 ) -> Result<FnnPort, RenderError> {
     let profile = config.profile_of(port);
-    let v6 = port.ipv6.as_ref();
-    let svi_length = port.gateway.as_ref().and_then(Prefix::length).or(port.subnet.as_ref().and_then(Prefix::length));
-    let svi_addresses = port.svi.iter().map(|svi| svi.cidr(svi_length));
-    let svi_v6 = v6.and_then(|v6| v6.svi.as_ref().map(|svi| svi.cidr(v6.gateway.as_ref().and_then(Prefix::length))));
     let policy = policy_name(position, port);
     Ok(FnnPort {
         name: port_name(port, environment),
@@ -162,8 +172,8 @@ fn port_view(
         vlan: port.vlan,
         vni: port.vni,
         svi: port.vlan.map(svi_name),
-        svi_addresses: svi_addresses.chain(svi_v6).collect(),
-        gateways: gateways(port),
+        svi_addresses: port.svi_addresses(),
+        gateways: port.gateways(),
         gateway_mac: port.vni.map(gateway_mac),
         leak_communities: profile.is_some_and(|profile| profile.leak_communities),
         accepted: accepted(config, port, &policy, true)?,

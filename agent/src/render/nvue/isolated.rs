@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 
-use super::file::text;
+use super::file::{ProvedText, text};
 use crate::render::{Environment, Templates, config::Underlay, error::RenderError, proof};
 
 #[derive(Serialize)]
@@ -26,7 +26,7 @@ pub(crate) fn isolated(
     environment: &Environment,
     underlay: Option<&Underlay>,
     templates: &Templates,
-) -> Result<String, RenderError> {
+) -> Result<ProvedText, RenderError> {
     let context = Isolated {
         uplinks: environment.uplinks(),
         // Virtual functions are left out: without bridge, VRF and address none of them reaches anything.
@@ -39,5 +39,5 @@ pub(crate) fn isolated(
             default_route_only: known.default_route_only,
         }),
     };
-    text(templates, "nvue/isolated.nv.j2", context, &proof::isolated)
+    text(templates, "nvue/isolated.nv.j2", context, &|root| proof::isolated(root, underlay, environment))
 }

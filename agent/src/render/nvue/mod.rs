@@ -20,6 +20,7 @@ use super::{
 };
 use crate::lint::{self, LintError, Node};
 
+pub(super) use file::ProvedText;
 pub(crate) use forms::Detour;
 pub(super) use isolated::isolated;
 
@@ -28,7 +29,7 @@ pub(super) fn render(
     config: &NetworkConfig,
     environment: &Environment,
     templates: &Templates,
-) -> Result<String, RenderError> {
+) -> Result<ProvedText, RenderError> {
     match config.virtualization {
         Virtualization::Etv => etv::render(config, environment, templates),
         Virtualization::Fnn => fnn::render(config, environment, templates),
@@ -37,7 +38,7 @@ pub(super) fn render(
 
 fn prove(root: &Node, config: &NetworkConfig, environment: &Environment) -> Result<(), String> {
     let vrfs = if config.virtualization == Virtualization::Fnn { fnn::allowed_vrfs(config) } else { Vec::new() };
-    proof::configured(root, config, environment, &vrfs)
+    proof::keeps_walls(root, config, environment, &vrfs)
 }
 
 /// The settings of a file for `nv config replace`.

@@ -4,14 +4,11 @@ use serde::Serialize;
 
 use super::numbers;
 use crate::render::{
-    config::{NetworkConfig, Port, Prefix, Underlay},
+    config::{NetworkConfig, Prefix, Underlay},
     dhcp::{Ipv6Network, ipv6_networks},
     environment::Environment,
     error::RenderError,
 };
-
-/// The address of the metadata service's gateway, on HBN's side of the link to it.
-pub(super) const METADATA_ADDRESS: &str = "169.254.169.253/30";
 
 /// Each port has ten numbers in route maps, so that a rule's number shows its port.
 const PORT_STEP: usize = 10;
@@ -96,7 +93,7 @@ pub(super) fn base<'a>(
         evpn_on_uplinks: route_servers.is_empty(),
         nvue_rest: environment.nvue_rest,
         quarantined: config.quarantined,
-        stateful_acls: config.stateful_acls && config.security_groups.iter().any(|group| group.stateful_egress),
+        stateful_acls: config.tracks_connections(),
         password: password.as_ref().map(|password| password.reveal()),
         host_route_limit: config.host_route_limit,
         ipv6_networks: ipv6_networks(config, environment)?,
@@ -115,16 +112,6 @@ pub(super) fn prefix_rules<'a>(
     let mut numbers = numbers::Numbers::new(list, first, 65533);
     let of_family = prefixes.into_iter().filter(|prefix| prefix.is_v4() == v4);
     of_family.map(|prefix| Ok(PrefixRule { number: numbers.take()?, prefix: prefix.cidr(None), exact })).collect()
-}
-
-pub(super) fn ipv4_gateway(port: &Port) -> Option<String> {
-    Some(port.gateway.as_ref()?.cidr(port.subnet.as_ref().and_then(Prefix::length)))
-}
-
-/// The gateway addresses of a port, IPv4 first.
-pub(super) fn gateways(port: &Port) -> Vec<String> {
-    let v6 = port.ipv6.as_ref().and_then(|ipv6| ipv6.gateway.as_ref());
-    ipv4_gateway(port).into_iter().chain(v6.map(|gateway| gateway.cidr(None))).collect()
 }
 
 /// The number of a port's first rule.

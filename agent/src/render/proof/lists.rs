@@ -145,7 +145,13 @@ impl Search {
 
 /// The packets that a rule may match, and whether it matches all of them.
 pub(super) fn regions(rule: &Node, all: Region) -> (Vec<Region>, bool) {
-    let mut is_exact = below(rule, &["match"]).all(|(key, _)| key == "ip");
+    let (regions, is_exact) = ip_regions(rule, all);
+    (regions, is_exact && below(rule, &["match"]).all(|(key, _)| key == "ip"))
+}
+
+/// Returns the same for only those conditions of a rule that are below `match ip`.
+pub(super) fn ip_regions(rule: &Node, all: Region) -> (Vec<Region>, bool) {
+    let mut is_exact = true;
     let mut regions = vec![all];
     let ipv6 = *all.range(SOURCE).end() > u32::MAX.into();
     let protocol = value(rule, &["match", "ip", "protocol"]).and_then(Protocol::parse);

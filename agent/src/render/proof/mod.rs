@@ -2,6 +2,9 @@
 //!
 //! The proof reads the tree that `nv` would get. It is exact over prefixes and ports. Where it does not understand a
 //! rule, it assumes the worse: such a deny stops nothing, and such a permit passes all that it might.
+//!
+//! Its other half, in `ways`, shows that what is permitted passes. A hole in the walls is always an error, whereas an
+//! operator can agree to a lost way.
 
 mod keys;
 mod lists;
@@ -10,22 +13,38 @@ mod policy_file;
 mod region;
 mod routes;
 mod topology;
+mod ways;
 
 use traffic::Direction;
 
 use super::{
     Environment,
-    config::{NetworkConfig, Port},
+    config::{NetworkConfig, Port, Underlay},
     names::port_name,
 };
 use crate::lint::Node;
 
-pub(super) use policy_file::policy_file;
+pub(super) use policy_file::{lost_by_policy_file, policy_file};
 pub(super) use routes::AllowedVrf;
 pub(super) use topology::faces_host;
 
-/// Checks a configuration's rendering. The error says what would pass.
+/// The permitted ways that a rendering loses. The error says what would pass although it is denied.
+pub(super) type Verdict = Result<Vec<String>, String>;
+
+/// Checks a configuration's rendering.
 pub(super) fn configured(
+    root: &Node,
+    config: &NetworkConfig,
+    environment: &Environment,
+    vrfs: &[AllowedVrf],
+) -> Verdict {
+    keeps_walls(root, config, environment, vrfs)?;
+    // A quarantined host has no way to lose.
+    Ok(if config.quarantined { Vec::new() } else { ways::lost(root, config, environment, vrfs) })
+}
+
+/// Checks only that nothing denied passes.
+pub(super) fn keeps_walls(
     root: &Node,
     config: &NetworkConfig,
     environment: &Environment,
@@ -84,6 +103,7 @@ fn narrows(root: &Node, config: &NetworkConfig, port: &Port, name: &str, svi: Op
 }
 
 /// Checks the rendering for a DPU that the site does not know.
-pub(super) fn isolated(root: &Node) -> Result<(), String> {
-    topology::other_ports_are_closed(root, &[], "its host is isolated")
+pub(super) fn isolated(root: &Node, underlay: Option<&Underlay>, environment: &Environment) -> Verdict {
+    topology::other_ports_are_closed(root, &[], "its host is isolated")?;
+    Ok(underlay.map(|underlay| ways::lost_in_isolation(root, underlay, environment)).unwrap_or_default())
 }

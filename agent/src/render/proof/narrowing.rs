@@ -54,7 +54,8 @@ pub(super) fn deny_as_wanted(root: &Node, lists: &[Attached<'_>], wanted: &PortL
     Ok(())
 }
 
-fn parts(packets: Match) -> impl Iterator<Item = Match> {
+/// Splits packets as their rule is rendered, by ranges of ports.
+pub(super) fn parts(packets: Match) -> impl Iterator<Item = Match> {
     packets.source_ports.parts().into_iter().flat_map(move |source_ports| {
         let part = move |destination_ports| Match { source_ports, destination_ports, ..packets };
         packets.destination_ports.parts().into_iter().map(part)

@@ -1,16 +1,24 @@
-//! Proves that the policy file lets a host reach no more of the DPU itself than it needs.
+//! Proves that the policy file lets a host reach what it needs of the DPU itself, and no more.
 
-use std::{collections::BTreeSet, net::SocketAddrV4};
+use std::{
+    collections::BTreeSet,
+    net::{IpAddr, SocketAddrV4},
+};
 
 use ipnet::IpNet;
 
-use crate::render::{config::Prefix, host_interfaces::HostInterfaces};
+use crate::render::{
+    config::{NetworkConfig, Prefix},
+    host_interfaces::HostInterfaces,
+    names::{BGP_PORT, dhcp_port, svi_name, vrf_name},
+};
 
 /// One of each kind of interface that faces a host.
 const ANY_INTERFACES: [&str; 4] = ["vlan4094", "vpc_16777215", "pf0hpf_if", "pf0vf15_if"];
-const BGP: u16 = 179;
-const DHCP: [u16; 2] = [67, 547];
+const DHCP: [u16; 2] = [dhcp_port(false), dhcp_port(true)];
 const VXLAN: u16 = 4789;
+/// This line drops only the ARP messages that the DPU itself would send into the overlay.
+const OWN_ARP: &str = "-A OUTPUT -o vxlan48 -p ARP -j DROP";
 
 /// A line of iptables, as far as it matters here.
 #[derive(Default)]
@@ -51,6 +59,64 @@ pub(crate) fn policy_file(
         }
     }
     Ok(())
+}
+
+/// Something that a host has to be able to send to its DPU.
+struct Need {
+    name: &'static str,
+    protocols: &'static [&'static str],
+    port: Option<u16>,
+    /// A host that asks for its address has none yet.
+    source: Option<IpAddr>,
+}
+
+/// Returns one line for each way of the host that a proved policy file loses.
+pub(crate) fn lost_by_policy_file(text: &str, config: &NetworkConfig, metadata: &[SocketAddrV4]) -> Vec<String> {
+    let mut lost = Vec::new();
+    let mut section = "";
+    for line in text.lines().map(str::trim).filter(|line| !line.starts_with('#')) {
+        if line.starts_with('[') {
+            section = line;
+        }
+        let is_followed = section != "[ebtables]" && line.starts_with("-A INPUT ");
+        // A routed VPC finds the hosts of a segment by ARP.
+        let is_harmless = line == OWN_ARP && !config.is_fnn();
+        if line.contains("-j DROP") && !is_followed && !is_harmless {
+            lost.push(format!("permitted traffic: `{line}` of the policy file may drop it"));
+        }
+    }
+    for port in &config.ports {
+        let interface = if config.is_fnn() { vrf_name(port) } else { svi_name(port.vlan.unwrap_or_default()) };
+        for host in port.addresses().filter(|host| !port.walls.sources.overlaps((*host).into())) {
+            let lines = lines_of(text, if host.is_ipv6() { "[ip6tables]" } else { "[iptables]" }).unwrap_or_default();
+            for need in needs_of(host, metadata) {
+                let deciding = lines.iter().find(|line| line.sees(&interface) && line.matches(&need));
+                if let Some(line) = deciding.filter(|line| !line.accepts) {
+                    lost.push(format!(
+                        "{} from {host} to its DPU: `{}` of the policy file drops it",
+                        need.name, line.text
+                    ));
+                }
+            }
+        }
+    }
+    lost
+}
+
+fn needs_of(host: IpAddr, metadata: &[SocketAddrV4]) -> Vec<Need> {
+    let source = Some(host);
+    let icmp: &[&str] = if host.is_ipv6() { &["ipv6-icmp", "icmpv6"] } else { &["icmp"] };
+    let mut needs = vec![
+        Need { name: "DHCP", protocols: &["udp"], port: Some(dhcp_port(host.is_ipv6())), source: None },
+        Need { name: "BGP", protocols: &["tcp"], port: Some(BGP_PORT), source },
+        Need { name: "ICMP", protocols: icmp, port: None, source },
+    ];
+    if host.is_ipv4() {
+        for listener in metadata {
+            needs.push(Need { name: "metadata", protocols: &["tcp"], port: Some(listener.port()), source });
+        }
+    }
+    needs
 }
 
 /// The lines of a section that accept or drop what arrives for the DPU.
@@ -100,12 +166,22 @@ impl<'a> Line<'a> {
         self.interfaces.is_none_or(|names| names.split(',').any(fits))
     }
 
+    fn matches(&self, need: &Need) -> bool {
+        let has_source = |prefix: IpNet| match need.source {
+            Some(source) => prefix.contains(&source),
+            None => traffic::unrouted_sources().into_iter().any(|unrouted| prefix.contains(&unrouted.addr())),
+        };
+        self.protocol.is_none_or(|protocol| need.protocols.contains(&protocol))
+            && self.port.is_none_or(|port| need.port == Some(port))
+            && self.source.is_none_or(has_source)
+    }
+
     /// What it accepts wrongly. A site may open single UDP ports, such as that of a time server.
     fn opens(&self, sources: Option<&BTreeSet<IpNet>>, metadata: &[SocketAddrV4]) -> Option<&'static str> {
         let is_needed = match (self.protocol, self.port) {
             (Some("udp"), Some(port)) if DHCP.contains(&port) => return None,
             (Some("udp"), Some(port)) => port != VXLAN,
-            (Some("tcp"), Some(port)) => port == BGP || metadata.iter().any(|listener| listener.port() == port),
+            (Some("tcp"), Some(port)) => port == BGP_PORT || metadata.iter().any(|listener| listener.port() == port),
             (protocol, _) => matches!(protocol, Some("icmp" | "icmpv6" | "ipv6-icmp")),
         };
         let is_own =

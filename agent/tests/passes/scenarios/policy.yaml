@@ -74,7 +74,7 @@
         installed: --dport 123
       open: { text: "[iptables]\n-A INPUT -i vlan+ -p udp --dport 123 -j ACCEPT\n", installed: -i vlan+ -j DROP }
       faulty: { text: "{{ nothing }}", installed: -i vlan+ -j DROP }
-  files: { templates/hbn/host-facing.rules.j2: $text }
+  files: { templates/hbn/host-facing.rules.j2: $text, templates/allow-losses: "" }
   settings: { templates: { dir: "{dpu}/templates" } }
   steps:
     - controller: V1

@@ -20,8 +20,10 @@ pub fn plan_lines(plan: &site::RolloutPlan) -> Vec<String> {
     }
     for (label, list) in [
         ("OPENS", &plan.openings),
+        ("LOSES", &plan.unasked_losses),
         ("gains", &plan.gains),
         ("loses", &plan.losses),
+        ("lost already", &plan.standing_losses),
         ("rendered and proved", &plan.samples),
         ("warning", &plan.warnings),
         ("fault", &plan.faults),

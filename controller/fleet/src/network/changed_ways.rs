@@ -15,7 +15,10 @@ use super::{
     reach::{Destination, HostPort, Layer, Verdict, reach},
     settings::SiteNetwork,
 };
-use crate::records::{HostRecord, InstanceInterface, SecurityRule, TrafficAction, Vpc, VpcPrefix};
+use crate::{
+    ids::VpcId,
+    records::{HostRecord, InstanceInterface, SecurityRule, TrafficAction, Vpc, VpcPrefix},
+};
 
 /// Limits for the kinds of ports, of other destinations, and of port numbers that are compared.
 const MAX_KINDS: usize = 48;
@@ -50,6 +53,8 @@ struct Example<'a> {
 #[derive(Default)]
 struct Kind<'a> {
     examples: Vec<Example<'a>>,
+    /// The map has one address of each VPC that has peers.
+    peered: BTreeMap<VpcId, Example<'a>>,
     vpcs: BTreeSet<&'a str>,
     tenants: BTreeSet<&'a str>,
     hosts: BTreeSet<&'a str>,
@@ -106,6 +111,11 @@ pub fn changed_ways<'a>(
             if let Some((sender, receiver)) = apart.next() {
                 let whom = if std::ptr::eq(from, to) { "each other".to_owned() } else { to.describe() };
                 compare.add(&mut ways, sender, (Some(receiver), receiver.address), &format!("{who} → {whom}"));
+            }
+            let peer_of = |one: &Example<'_>| one.vpc.peers.iter().find_map(|peer| to.peered.get(peer));
+            if let Some((sender, receiver)) = from.peered.values().find_map(|one| Some((one, peer_of(one)?))) {
+                let way = format!("{who} → peers such as VPC `{}`", receiver.vpc.name);
+                compare.add(&mut ways, sender, (Some(receiver), receiver.address), &way);
             }
         }
         for place in places.iter().take(MAX_PLACES) {
@@ -191,6 +201,9 @@ fn kinds<'a>(
                 if kind.vpcs.insert(&vpc.name) && kind.examples.len() < MAX_EXAMPLES {
                     kind.examples.push(Example { record, interface, vpc, address });
                 }
+                if !vpc.peers.is_empty() {
+                    kind.peered.entry(vpc.id).or_insert(Example { record, interface, vpc, address });
+                }
                 kind.tenants.insert(&instance.tenant);
                 kind.hosts.insert(&record.host.name);
             }
@@ -264,7 +277,7 @@ impl Comparison<'_> {
             self.ports.iter().flat_map(|ports| [Protocol::TCP, Protocol::UDP].map(|one| packet(one, *ports)));
         let packets: Vec<Packet> = with_ports.chain([packet(Protocol::icmp(address.is_ipv6()), (0, 0))]).collect();
         let [before, after] = self.settings.map(|site| {
-            let sender = HostPort::bare(site, from.record, from.interface, from.vpc);
+            let sender = HostPort::bare(site, from.record, from.interface, from.vpc).beside(to.map(|to| to.vpc));
             let receiver = to.map(|to| HostPort::bare(site, to.record, to.interface, to.vpc));
             let to = receiver.as_ref().map_or(Destination::Elsewhere, Destination::Port);
             packets.iter().map(|packet| reach(&sender, to, packet)).collect::<Vec<Verdict>>()
@@ -281,7 +294,7 @@ impl Comparison<'_> {
             };
             let is_of_site = matches!(address, IpAddr::V4(address) if address.is_private());
             let opens = match to {
-                Some(to) => to.vpc.id != from.vpc.id,
+                Some(to) => to.vpc.id != from.vpc.id && !from.vpc.peers.contains(&to.vpc.id),
                 None => is_of_site || changed.iter().any(|(_, (denied, _))| denied.layer == Layer::Walls),
             };
             let (lines, when) = match (is_gain, opens) {

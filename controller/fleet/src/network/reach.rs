@@ -12,7 +12,7 @@ use traffic::{NEIGHBOR_DISCOVERY, Packet, Protocol, metadata_service};
 use super::{
     link::host_sides,
     port_group::{PortGroup, SiteImage},
-    settings::{RoutingProfile, SiteNetwork},
+    settings::{Isolation, RoutingProfile, SiteNetwork},
     walls::address_in,
 };
 use crate::records::{
@@ -112,6 +112,12 @@ impl<'a> HostPort<'a> {
         vpc: &'a Vpc,
     ) -> Self {
         Self { site, record, interface, vpc, peers: Vec::new(), group: None, is_assumed_up: true }
+    }
+
+    /// Returns the port with `other` among its peers, if their VPCs are peered.
+    pub(super) fn beside(mut self, other: Option<&'a Vpc>) -> Self {
+        self.peers.extend(other.filter(|other| self.vpc.peers.contains(&other.id)));
+        self
     }
 
     /// The port on a site with a boot service, whose rules precede those of a security group.
@@ -282,8 +288,7 @@ impl<'a> HostPort<'a> {
         if !site.may_route(self.vpc, address) {
             return Some(format!("the routing profile of VPC `{}` gives it no route to {address}", self.vpc.name));
         }
-        // Only routes to IPv4 hosts are leaked to the underlay.
-        let is_hidden = |profile: &RoutingProfile| !profile.leak_host_routes || address.is_ipv6();
+        let is_hidden = |profile: &RoutingProfile| !site.leaks_route_to(profile, address);
         let hidden = to.filter(|to| site.profile_of(to).is_some_and(is_hidden))?;
         Some(format!("the routes of VPC `{}` do not leave it and its peers", hidden.name))
     }
@@ -294,7 +299,8 @@ impl HostPort<'_> {
     #[must_use]
     pub fn replies_need(&self, from: IpAddr) -> Option<String> {
         let profile = self.site.profile_of(self.vpc).filter(|_| !metadata_service().destination.contains(&from))?;
-        (!profile.leak_host_routes || from.is_ipv6()).then(|| {
+        let is_leaked = self.address(from.is_ipv6()).is_some_and(|own| self.site.leaks_route_to(profile, own));
+        (!is_leaked).then(|| {
             format!(
                 "an EVPN gateway that imports the routes of VPC `{}`, which the underlay does not get",
                 self.vpc.name
@@ -304,6 +310,13 @@ impl HostPort<'_> {
 }
 
 impl SiteNetwork {
+    /// Returns true if the underlay gets the route to a host of a VPC with this profile. Where VPCs are isolated, it gets
+    /// an IPv6 route only if the walls close the address to other tenants.
+    fn leaks_route_to(&self, profile: &RoutingProfile, host: IpAddr) -> bool {
+        let is_closed = self.site_fabric_prefixes.iter().chain(&self.deny_prefixes).any(|all| all.contains(&host));
+        profile.leak_host_routes && (host.is_ipv4() || self.isolation == Isolation::Open || is_closed)
+    }
+
     fn imports_routes(&self, profile: &RoutingProfile) -> bool {
         !profile.imports.is_empty() || self.routed.as_ref().is_some_and(|all| !all.additional_imports.is_empty())
     }

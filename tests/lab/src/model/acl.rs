@@ -15,12 +15,28 @@ pub(crate) struct Filters {
 }
 
 impl Filters {
+    /// Returns the input of `ebtables-restore` for policy files. HBN has one VXLAN device, and the lab one for each VNI.
+    pub(crate) fn frame_rules(policy: &str) -> String {
+        let mut rules = String::from("*filter\n");
+        let mut section = "";
+        for line in policy.lines().map(str::trim) {
+            if line.starts_with('[') {
+                section = line;
+            } else if section == "[ebtables]" && line.starts_with("-A ") {
+                rules.extend([&line.replace("vxlan48", "vni+"), "\n"]);
+            }
+        }
+        rules
+    }
+
     /// The rules of policy files of `cl-acltool`.
     pub(crate) fn of_policy(text: &str) -> Result<Self> {
         let (mut ipv4, mut ipv6, mut section) = (String::new(), String::new(), "");
         for line in text.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#')) {
             match (section, line.starts_with("-A ")) {
-                _ if matches!(line, "[iptables]" | "[ip6tables]") => section = line,
+                _ if matches!(line, "[iptables]" | "[ip6tables]" | "[ebtables]") => section = line,
+                // `Self::frame_rules` translates these.
+                ("[ebtables]", true) => {}
                 ("[iptables]", true) => ipv4.extend([line, "\n"]),
                 ("[ip6tables]", true) => ipv6.extend([line, "\n"]),
                 _ => bail!("the lab cannot translate `{line}` of a policy file"),

@@ -78,6 +78,7 @@ fn has_no_command(setting: &[&str]) -> bool {
         ["enable", "on"]
             | ["neighbor", _, "type", "numbered" | "unnumbered"]
             | ["neighbor" | "peer-group", _, "timers", "hold", _]
+            | [.., "prefix-limits", "inbound", "reestablish-wait", _]
             | ["address-family", "ipv4-unicast" | "ipv6-unicast", "enable", "on"]
             | ["address-family", _, "route-import", "from-vrf", "enable", "on"]
             // FRR 8 cannot combine it with other targets.
@@ -99,8 +100,8 @@ fn translate<'a>(setting: &[&'a str], own: &Tree) -> Option<(Stage, Option<&'a s
             let kind = if own.text(&["neighbor", peer, "type"]) == Some("unnumbered") { " interface" } else { "" };
             Some((Stage::Members, None, format!("neighbor {peer}{kind} peer-group {group}")))
         }
-        ["neighbor" | "peer-group", peer, "address-family", family, ref rest @ ..] => {
-            in_family(family, of_peer_family(peer, rest)?)
+        [kind @ ("neighbor" | "peer-group"), peer, "address-family", family, ref rest @ ..] => {
+            in_family(family, of_peer_family(peer, rest, own.at(&[kind, peer, "address-family", family])?)?)
         }
         [kind @ ("neighbor" | "peer-group"), peer, ref rest @ ..] => {
             let stage = if kind == "neighbor" { Stage::Neighbors } else { Stage::Groups };
@@ -132,12 +133,17 @@ fn of_peer(setting: &[&str], peer: &Tree) -> Option<String> {
     })
 }
 
-fn of_peer_family(peer: &str, setting: &[&str]) -> Option<String> {
+fn of_peer_family(peer: &str, setting: &[&str], family: &Tree) -> Option<String> {
     Some(match setting {
         ["enable", "on"] => format!("neighbor {peer} activate"),
         ["enable", "off"] => format!("no neighbor {peer} activate"),
         ["aspath", "allow-my-asn", "enable", "on"] => format!("neighbor {peer} allowas-in"),
-        ["prefix-limits", "inbound", "maximum", routes] => format!("neighbor {peer} maximum-prefix {routes}"),
+        ["prefix-limits", "inbound", "maximum", routes] => {
+            // It is a guess that NVUE hands its number to FRR as it is.
+            let wait = family.text(&["prefix-limits", "inbound", "reestablish-wait"]);
+            let restart = wait.map(|wait| format!(" restart {wait}")).unwrap_or_default();
+            format!("neighbor {peer} maximum-prefix {routes}{restart}")
+        }
         ["policy", "inbound", kind @ ("prefix-list" | "route-map"), name] => {
             format!("neighbor {peer} {kind} {name} in")
         }

@@ -107,6 +107,11 @@ impl Links {
         Ok(())
     }
 
+    /// Returns true if a VLAN extends to other DPUs.
+    pub(crate) fn has_segment(&self) -> bool {
+        self.vnis.keys().any(|name| name.starts_with("vlan"))
+    }
+
     /// The bridge that a port is in.
     pub(super) fn bridge_of(&self, port: &str) -> Option<&str> {
         self.masters.get(port).map(String::as_str).filter(|master| master.starts_with("vlan"))

@@ -183,7 +183,9 @@ fn a_policy_file_is_split_by_family() {
         Filters::of_policy("# why\n[iptables]\n-A INPUT -j DROP\n\n[ip6tables]\n-A INPUT -j ACCEPT\n").unwrap();
     assert_eq!(filters.ipv4, "*filter\n-A INPUT -j DROP\nCOMMIT\n");
     assert_eq!(filters.ipv6, "*filter\n-A INPUT -j ACCEPT\nCOMMIT\n");
-    for text in ["[ebtables]\n", "-A INPUT -j DROP\n", "[iptables]\nPORTS = swp+\n"] {
+    let frames = Filters::frame_rules("[iptables]\n-A INPUT -j DROP\n[ebtables]\n-A OUTPUT -o vxlan48 -j DROP\n");
+    assert_eq!(frames, "*filter\n-A OUTPUT -o vni+ -j DROP\n");
+    for text in ["[arptables]\n", "-A INPUT -j DROP\n", "[iptables]\nPORTS = swp+\n"] {
         assert!(Filters::of_policy(text).unwrap_err().to_string().contains("cannot translate"), "{text}");
     }
 }

@@ -1,6 +1,4 @@
 title: While one of two route servers is down, no host can be rented
-shows:
-  - {check: free_fleet, says: [BgpPeeringRouteServer]}
 events:
   - rollouts: {do: apply, change: {kind: route_server, address: 10.180.61.6}}
   - rest

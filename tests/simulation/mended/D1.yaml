@@ -1,8 +1,4 @@
 title: A template that drops permitted traffic passes the plan and the agent's proof, and servers stay `ready`
-shows:
-  - {check: ready, says: [permitted traffic does not pass, under an edited template that has passed the proof]}
-  - {check: reach, says: [says permitted, under an edited template that has passed the proof]}
-  - {check: applied, says: [under an edited template that has passed the proof]}
 events:
   - tenants: {do: create_server, tenant: amber, name: web, count: 2}
   - rest
