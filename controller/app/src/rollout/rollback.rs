@@ -156,10 +156,14 @@ fn destination(state: &State, named: Option<u32>) -> Result<u32, RolloutError> {
     if let Some(number) = named.or(last.and_then(|last| last.course.restores)) {
         return Ok(number);
     }
-    // Whoever means an operator's change, or repeats a rollback, must not take down a wall that has come since.
-    if last.is_some_and(|last| last.course.is_unasked) && state.past.iter().any(|past| !past.course.is_unasked) {
+    // Whoever repeats a rollback must not take down a wall that has come since.
+    let last_asked = state.past.iter().find(|past| !past.course.is_unasked);
+    let follows_rollback =
+        last_asked.is_some_and(|past| past.course.restores.is_some() || past.phase == Phase::RolledBack);
+    if last.is_some_and(|last| last.course.is_unasked) && follows_rollback {
         return refused(
-            "the controller has begun the last rollout by itself: choose a configuration of `sitectl rollout list` with --to",
+            "the controller has begun the last rollout by itself: choose a configuration of \
+             `sitectl rollout list` with --to",
         );
     }
     if last.is_some_and(|last| last.phase != Phase::Done) {
