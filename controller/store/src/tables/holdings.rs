@@ -47,6 +47,15 @@ impl Store {
         self.pause.holdings.write().unwrap_or_else(PoisonError::into_inner).set(dpu, holdings);
     }
 
+    /// Stores a DPU's holdings or deletes them, in a transaction of its own and in memory.
+    pub async fn set_holdings(&self, dpu: &MachineId, holdings: Option<Holdings>) -> Result<()> {
+        let mut tx = self.write().await?;
+        tx.put_holdings(dpu, holdings.as_ref()).await?;
+        tx.commit().await?;
+        self.remember_holdings(dpu, holdings);
+        Ok(())
+    }
+
     /// Puts DPUs into the table of holdings although they may have reported nothing. What they have reported stays.
     pub async fn suspect_holdings(&self, dpus: &[MachineId]) -> Result<()> {
         let mut tx = self.write().await?;

@@ -265,7 +265,9 @@ async fn a_start_notices_an_older_copy_and_nothing_else() {
 
     ["site.db-wal", "site.db-shm"].iter().for_each(|log| drop(std::fs::remove_file(dir.join(log))));
     std::fs::copy(backup.join("site.db"), dir.join("site.db")).unwrap();
-    let mark = run_until_marked(dir, &mark).await;
+    let paused = start(dir, config(dir, "")).await;
+    paused.operators().await.resume_site(site::ResumeSiteRequest { force: true, dry_run: false }).await.unwrap();
+    paused.stop().await;
     run_until_marked(dir, &mark).await;
     assert_eq!(notices().await, 1);
 

@@ -11,7 +11,7 @@ use super::{
     database::{accept, restored, restored_and_forced, resume, serving},
     hold, rent, settle,
 };
-use crate::support::{ManagedSite, acknowledgement, allocation, dpu, host, interface};
+use crate::support::{ManagedSite, acknowledgement, allocation, dpu, healthy, host, interface};
 
 /// Returns the report of host `n`'s primary DPU after a rollout that the database does not have.
 async fn after_lost_rollout(site: &ManagedSite, n: usize) -> forge::DpuNetworkStatus {
@@ -131,5 +131,16 @@ async fn a_tenant_whose_hand_over_was_lost_keeps_its_network_and_is_not_restarte
             assert!(site.bmc(1).resets().is_empty());
         }
         assert_eq!(is_to_be_erased(&site, 1).await, is_released);
+    }
+}
+
+#[tokio::test]
+async fn no_later_report_hides_a_lost_tenants_system_from_an_acceptance() {
+    for version in [Some("V1-T1".to_owned()), None] {
+        let site = ManagedSite::start(1, "Ready").await;
+        site.report(serving(1, 7)).await.unwrap();
+        site.report(forge::DpuNetworkStatus { network_config_version: version, ..healthy(&dpu(1, 0)) }).await.unwrap();
+        accept(&site).await.unwrap();
+        assert!(site.record(1).await.host.quarantine.is_some());
     }
 }

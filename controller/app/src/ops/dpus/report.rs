@@ -63,6 +63,9 @@ impl Operations {
         let former = stored.into_iter().find(|former| former.source == AGENT_SOURCE);
         let mut report = parse_report("dpu_health", health, AGENT_SOURCE.to_owned(), former, now, LongTexts::Truncate)?;
         report.observed_at = Some(now);
+        if is_from_before_fence(record, &observation) {
+            return Ok(());
+        }
         let held = runs.never_assigned(&self.store, dpu, record, now).or_else(|| fence_without_alert(record, dpu));
         let is_fenced = held.is_some() || record.numbers_of(&dpu.id).held.is_some();
         reported_use.note(&self.store, record, dpu, is_fenced).await?;
@@ -110,6 +113,15 @@ impl Operations {
         tx.remove_health_report(&dpu.id, HELD_SOURCE).await?;
         Ok(())
     }
+}
+
+/// True if a fenced DPU's report is of an earlier version than the one for which it is fenced. Such a report was delayed,
+/// and would hide the DPU's tenant from `sitectl dpu accept`.
+fn is_from_before_fence(record: &HostRecord, seen: &Observation) -> bool {
+    let Some(fenced) = record.numbers_of(&seen.dpu).held.and_then(|held| held.observed_network_version) else {
+        return false;
+    };
+    seen.observed_network_version.is_some_and(|runs| runs.number() < fenced.number() && runs.micros() < fenced.micros())
 }
 
 /// Returns the fence of a DPU that has no alert for it. Each report has to show again that the DPU needs none.

@@ -37,8 +37,13 @@ impl Operations {
         check_no_other_system(&record, &dpu)?;
         check_no_rival(&mut tx, &record).await?;
         if record.host.use_admin_network {
-            keep_tenant_off_admin_network(&mut tx, &record, now).await?;
-            if self.may_have_unknown_data(&record, &dpu, &held) {
+            let may_have_unknown_data = self.may_have_unknown_data(&record, &dpu, &held);
+            let may_serve_tenant = record.observations.values().any(|seen| seen.instance.is_some())
+                || (may_have_unknown_data && !has_reported_what_it_runs(&record, &dpu, &held));
+            if may_serve_tenant {
+                keep_tenant_off_admin_network(&mut tx, &record, now).await?;
+            }
+            if may_have_unknown_data {
                 tx.put_finding(&dpu.host, &Finding::new(rules::Host::cleaning_due, true, now)).await?;
             }
         }
@@ -98,6 +103,12 @@ impl Operations {
     }
 }
 
+/// True if a DPU's last report is of the version for which it is fenced. A poll can fence it before that report, and an
+/// agent that cannot verify its DPU names neither a version nor an instance.
+fn has_reported_what_it_runs(record: &HostRecord, dpu: &Dpu, held: &HeldVersions) -> bool {
+    record.observations.get(&dpu.id).is_some_and(|seen| seen.observed_network_version == held.observed_network_version)
+}
+
 /// Refuses to put the system of a lost instance on the network of the instance that the backup has on its host.
 fn check_no_other_system(record: &HostRecord, dpu: &Dpu) -> Result<(), OpError> {
     let Some(served) = record.observations.get(&dpu.id).and_then(|seen| seen.instance) else { return Ok(()) };
@@ -143,11 +154,10 @@ async fn check_no_rival(tx: &mut Tx, record: &HostRecord) -> Result<(), OpError>
 /// Any other tenant's system is quarantined.
 async fn keep_tenant_off_admin_network(tx: &mut Tx, record: &HostRecord, now: Timestamp) -> Result<(), OpError> {
     let host = &record.host;
-    let serves_tenant = record.observations.values().any(|seen| seen.instance.is_some());
     if lost_hand_over::is_shown_by_dpus(record) {
         tx.set_host_network(&host.id, host.desired_network_version, false, host.quarantine.as_ref(), now).await?;
         tx.put_finding(&host.id, &lost_hand_over::finding(record, now)).await?;
-    } else if serves_tenant && host.quarantine.is_none() {
+    } else if host.quarantine.is_none() {
         let quarantine = tenant_system::quarantine_until_restart();
         tx.set_host_network(&host.id, host.desired_network_version, true, Some(&quarantine), now).await?;
         tx.put_finding(&host.id, &Finding::new(FindingId::TENANT_SYSTEM, true, now)).await?;

@@ -50,7 +50,7 @@ impl ReportedUse<'_> {
         let runs =
             NetworkVersions { host: self.seen.observed_network_version, instance: self.seen.observed_instance_version };
         if store.with_holdings(|table| table.of(&dpu.id).is_some()) && runs == NetworkVersions::desired(record, dpu) {
-            return Box::pin(put(store, &dpu.id, None)).await;
+            return Box::pin(store.set_holdings(&dpu.id, None)).await;
         }
         Ok(())
     }
@@ -77,7 +77,7 @@ impl ReportedUse<'_> {
             return Ok(());
         }
         store.note_foreign_dpu().await?;
-        put(store, dpu, Some(holdings)).await
+        store.set_holdings(dpu, Some(holdings)).await
     }
 
     fn add_to(self, holdings: &mut Holdings) {
@@ -130,14 +130,6 @@ impl ReportedUse<'_> {
             _ => self.seen.instance.is_none(),
         }
     }
-}
-
-async fn put(store: &Store, dpu: &MachineId, holdings: Option<Holdings>) -> Result<(), StoreError> {
-    let mut tx = store.write().await?;
-    tx.put_holdings(dpu, holdings.as_ref()).await?;
-    tx.commit().await?;
-    store.remember_holdings(dpu, holdings);
-    Ok(())
 }
 
 fn add_bounded(set: &mut BTreeSet<Holding>, more: impl Iterator<Item = Holding>) {

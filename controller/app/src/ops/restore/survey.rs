@@ -79,8 +79,8 @@ impl Operations {
         if lost_hand_over::is_shown_by_backup(record, &self.queries.rules().of(record)) {
             survey.lost_hand_overs.push(host.id.clone());
             survey.next_steps.push(format!(
-                "{0} is held, because its tenant may have got it after the backup. If so, run \
-                 `sitectl interlock return {0}`, otherwise `sitectl interlock pass {0} database`",
+                "the tenant of {0} may have got it after the backup. If so, run `sitectl interlock return {0}`. \
+                 Otherwise wait until it is held, and run `sitectl interlock pass {0} database`",
                 host.name
             ));
         }
