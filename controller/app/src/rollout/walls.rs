@@ -45,8 +45,8 @@ impl FleetConfig {
     }
 
     /// Returns the site's machines that tenants can reach under this configuration.
-    pub(crate) fn exposures(&self, held: &SiteClaims) -> Vec<Exposure> {
-        self.network.exposures(&self.table(held), held.cache.bmc_addresses())
+    fn exposures(&self, held: &SiteClaims) -> Vec<Exposure> {
+        self.network.exposures(&self.table(held), self.network.open_bmcs(&held.cache))
     }
 
     fn walls_with(&self, more: &[IpNet]) -> Vec<IpNet> {

@@ -62,8 +62,11 @@ fn service(section: &Section<'_>, pools: &Claims) -> Option<Vec<SecurityRule>> {
             .fault("address", format_args!("{address} has host bits: write {one} for one address, or {all} for all"));
     } else if prefix.prefix_len() == 0 {
         section.fault("address", format_args!("{address} would open all that the isolation policy blocks"));
-    } else if let Some(pool) = pools.rival_of(&Claim::new(prefix, Holder::Service { name: String::new() })) {
-        section.fault("address", format_args!("{address} overlaps with {pool}, which no tenant may reach"));
+    } else {
+        let wanted = Claim::new(prefix, Holder::Service { name: String::new() });
+        for pool in pools.on(wanted.resource).filter(|held| held.excludes(&wanted)) {
+            section.fault("address", format_args!("{address} overlaps with {pool}, which no tenant may reach"));
+        }
     }
     let ports = section.one_or_more("ports").join(",");
     // E.g. from a variable that was not set.

@@ -28,9 +28,9 @@ impl<T: Ord + Copy> Multiset<T> {
         }
     }
 
-    /// Returns each value once, in order.
-    pub(super) fn values(&self) -> Vec<T> {
-        self.0.keys().copied().collect()
+    /// Returns each value from `first` to `last` once, in order.
+    pub(super) fn between(&self, first: T, last: T) -> Vec<T> {
+        self.0.range(first..).map(|(value, _)| *value).take_while(|value| *value <= last).collect()
     }
 
     pub(super) fn least(&self) -> Option<T> {

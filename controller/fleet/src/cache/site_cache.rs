@@ -191,9 +191,9 @@ impl SiteCache {
         self.read().bmcs.has_between(prefix.network(), prefix.broadcast())
     }
 
-    /// Returns the addresses of the BMCs of all hosts and DPUs, in order.
-    pub fn bmc_addresses(&self) -> Vec<IpAddr> {
-        self.read().bmcs.values()
+    /// Returns the addresses of the BMCs of hosts and DPUs in this prefix, in order.
+    pub(crate) fn bmcs_in(&self, prefix: ipnet::IpNet) -> Vec<IpAddr> {
+        self.read().bmcs.between(prefix.network(), prefix.broadcast())
     }
 
     /// The records of all hosts, in any order. Their DPUs' last reports can be older than they are.

@@ -14,6 +14,7 @@ use super::{
     claims::Claims,
     settings::SiteNetwork,
 };
+use crate::cache::SiteCache;
 
 /// The prefix lengths of the widest wall round a BMC.
 const IPV4_WALL_LENGTH: u8 = 24;
@@ -96,6 +97,14 @@ impl SiteNetwork {
             entry.or_insert_with(|| Exposure { first: format!("the BMC at {address}"), more: 0, remedy });
         }
         found.into_values().collect()
+    }
+
+    /// Returns the addresses of the site's BMCs that are not closed. The closed ones cost nothing, however many they are.
+    #[must_use]
+    pub fn open_bmcs(&self, cache: &SiteCache) -> Vec<IpAddr> {
+        let of_services = self.open_services().filter_map(|service| service.destination);
+        let open = Addresses::all_but(self.closed_prefixes()).with(of_services);
+        open.prefixes().into_iter().flat_map(|prefix| cache.bmcs_in(prefix)).collect()
     }
 
     /// Returns the port at which hosts need a server, if no service opens it.

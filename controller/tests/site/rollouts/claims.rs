@@ -15,7 +15,7 @@ use proto::{
 use tonic::{Request, Status};
 
 use super::{LINKS, Rolling, edited, network_of, request, vpc};
-use crate::support::{Database, TENANT, allocation, dpu, for_virtual, interface, site_text};
+use crate::support::{Database, TENANT, allocation, for_virtual, interface, site_text};
 
 const DNS: &str = "services: [{name: dns, address: 10.180.61.53, ports: 53}]";
 const ANYCAST: &str = "anycast_site_prefixes: [10.50.0.0/16]";
@@ -60,8 +60,8 @@ impl Rolling {
         created.map(drop).map_err(|error| error.to_string())
     }
 
-    async fn denied(&self) -> Vec<String> {
-        self.config(&dpu(1, 0)).await.unwrap().deny_prefixes
+    fn denied(&self) -> Vec<String> {
+        self.app.rollouts().network().unwrap().deny_prefixes.iter().map(ToString::to_string).collect()
     }
 
     /// Runs one pass of the driver `claims`.
@@ -184,10 +184,17 @@ async fn an_open_bmc_is_a_finding_until_its_wall_is_rolled_out() {
     assert!(matches!(started, Started::AsBefore), "{started:?}");
     site.apply(request(LINKS)).await.unwrap();
     site.finish().await;
-    assert_eq!(site.denied().await, ["172.16.5.0/24"]);
+    assert_eq!(site.denied(), ["172.16.5.0/24"]);
     assert_eq!(site.expect_bmc("next", "172.16.5.10").await.unwrap(), "");
     assert_eq!(site.findings().await, [""; 0]);
     assert!(site.refusal_of_vpc("172.16.5.128/25").await.contains("the wall"));
+
+    let mut hosts = crate::support::new_hosts(2);
+    hosts[1].bmc.url = "https://172.16.9.9:8443".into();
+    site.add(&hosts).await;
+    assert_eq!(site.findings().await, [finding.replace("172.16.5", "172.16.9")]);
+    let refusal = site.apply(rollout_of(file_with(&["anycast_site_prefixes: [172.16.9.0/24]"]))).await.unwrap_err();
+    assert!(refusal.message().ends_with("172.16.9.9 of the BMC of host-2"), "{refusal}");
 }
 
 #[tokio::test]
@@ -206,7 +213,7 @@ async fn a_new_site_tries_each_wall_once_by_itself() {
     site.expect_bmc("spare", "172.16.5.9").await.unwrap();
     site.watch_claims().await;
     site.finish().await;
-    assert_eq!(site.denied().await, ["172.16.5.0/24"]);
+    assert_eq!(site.denied(), ["172.16.5.0/24"]);
     assert_eq!(site.findings().await.len(), 1);
 }
 
