@@ -53,7 +53,7 @@ pub(crate) fn local_ports(text: &str) -> Result<Vec<Guid>, ParseFault> {
     Ok(guids)
 }
 
-/// The forms are those of infiniband-diags 44 on ibsim.
+// The forms are those of infiniband-diags 44 on ibsim.
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -182,7 +182,7 @@ fn progress(answer: &ResumeSiteResponse) -> String {
     if answer.rollout_dpus > 0 {
         paragraphs.push(format!(
             "Confirmed DPUs that differ only by rollouts: {}. The resume gives them the restored fleet configuration, \
-             and erases nobody.",
+             and erases nobody. That OPENS again whatever those rollouts had closed, until you repeat them.",
             answer.rollout_dpus
         ));
     }

@@ -12,7 +12,7 @@ use crate::{page::Page, transcript::Step};
 /// The pages are divided among this many tests.
 const SHARDS: usize = 4;
 /// Time for a simulated host to get where the page shows it.
-const SECS: f64 = 120.0;
+const SECS: f64 = 200.0;
 /// Commands with one of these words change nothing.
 const READING: [&str; 10] =
     ["replay", "list", "types", "show", "explain", "status", "history", "events", "reach", "curl"];

@@ -132,11 +132,7 @@ impl Operations {
     }
 
     /// Reads what the site holds itself, for a change that gives addresses to a tenant.
-    pub(super) async fn own_claims<'a>(
-        &self,
-        tx: &mut Tx,
-        cache: &'a SiteCache,
-    ) -> Result<OwnClaims<'a>, OpError> {
+    pub(super) async fn own_claims<'a>(&self, tx: &mut Tx, cache: &'a SiteCache) -> Result<OwnClaims<'a>, OpError> {
         let mut claims = Claims::from_iter(self.rollouts.claims_of_settings());
         if let Some(dhcp) = self.management().dhcp() {
             claims.extend(dhcp.subnet_claims());

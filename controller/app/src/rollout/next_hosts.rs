@@ -98,7 +98,7 @@ impl Rollouts {
 
 /// Returns false for a DPU that the site has never heard of, as while the site is being set up.
 fn has_called(record: &HostRecord, dpu: &Dpu) -> bool {
-    record.observations.get(&dpu.id).is_some() || record.numbers_of(&dpu.id).held.is_some()
+    record.observations.contains_key(&dpu.id) || record.numbers_of(&dpu.id).held.is_some()
 }
 
 /// Chooses the first rack that has hosts without the target. Its stage includes those whose DPUs do not work, because

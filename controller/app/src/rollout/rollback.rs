@@ -16,7 +16,7 @@ use super::{
     fleet::FleetView,
     plan::{plan, saturating_u32},
     rollouts::{LockedView, RolloutError, Rollouts, refused},
-    stored::{Phase, State},
+    stored::{Phase, Rollout, State},
 };
 
 const LOST_PASSWORD: &str = "the login file has lost this configuration's password, so the active one stays";
@@ -26,7 +26,7 @@ enum Way {
     /// The active configuration has that content. Only an open rollout has to be taken back.
     Active,
     /// The open rollout has that content.
-    UnderWay,
+    Begun,
     /// This copy has to be rolled out, after an open rollout has been taken back.
     Copy { target: Arc<FleetConfig>, plan: Box<site::RolloutPlan> },
 }
@@ -44,7 +44,7 @@ impl Rollouts {
         let mut steps = Vec::from_iter(open.map(|number| format!("rollout {number} is taken back at once")));
         let plan = match self.way_to(&view, to).await? {
             Way::Active => self.plan_taking_back(&view).await?,
-            Way::UnderWay => {
+            Way::Begun => {
                 steps.clear();
                 if request.at_once {
                     steps.push(format!("the open rollout goes on {pace}"));
@@ -78,8 +78,8 @@ impl Rollouts {
         }
         match self.way_to(&locked.view, to).await? {
             Way::Active => self.take_back(&mut locked, author).await?,
-            Way::UnderWay if request.at_once => self.set_pace(&mut locked, author, Pace::AtOnce).await?,
-            Way::UnderWay => {}
+            Way::Begun if request.at_once => self.set_pace(&mut locked, author, Pace::AtOnce).await?,
+            Way::Begun => {}
             Way::Copy { mut target, plan } => {
                 // The site has run this configuration before, so its losses are shown but hold up no repair.
                 let consent = Consent { to_openings: request.allow_openings, to_losses: true };
@@ -106,7 +106,7 @@ impl Rollouts {
         }
         let goes_on = view.state.open_rollout().is_some_and(|open| open.phase != Phase::RollingBack);
         if goes_on && view.target.as_ref().is_some_and(|open| open.changes_to(&target).is_empty()) {
-            return Ok(Way::UnderWay);
+            return Ok(Way::Begun);
         }
         let mut plan = self.plan_with_faults(view, &target).await?;
         if view.state.rollout_of(number).is_some_and(|rollout| rollout.phase != Phase::Done) {
@@ -156,15 +156,11 @@ fn destination(state: &State, named: Option<u32>) -> Result<u32, RolloutError> {
     if let Some(number) = named.or(last.and_then(|last| last.course.restores)) {
         return Ok(number);
     }
-    // Whoever repeats a rollback must not take down a wall that has come since.
-    let last_asked = state.past.iter().find(|past| !past.course.is_unasked);
-    let follows_rollback =
-        last_asked.is_some_and(|past| past.course.restores.is_some() || past.phase == Phase::RolledBack);
-    if last.is_some_and(|last| last.course.is_unasked) && follows_rollback {
-        return refused(
-            "the controller has begun the last rollout by itself: choose a configuration of \
-             `sitectl rollout list` with --to",
-        );
+    // Either the wall or the operator's change before it can be the mistake, and a wrong guess would add to the harm.
+    if let Some(wall) = last.filter(|last| last.course.is_unasked)
+        && let Some(asked) = state.past.iter().find(|past| !past.course.is_unasked)
+    {
+        return refused(choices_after_wall(state, wall, asked));
     }
     if last.is_some_and(|last| last.phase != Phase::Done) {
         return Ok(state.active);
@@ -175,6 +171,25 @@ fn destination(state: &State, named: Option<u32>) -> Result<u32, RolloutError> {
     }
 }
 
+/// Says which configuration undoes the controller's wall, and which the last rollout that somebody has asked for.
+fn choices_after_wall(state: &State, wall: &Rollout, asked: &Rollout) -> String {
+    let active_before = |rollout: &Rollout| {
+        let mut newest_first = [state.active].into_iter().chain(state.former).chain(state.older.iter().copied());
+        newest_first.find(|number| *number < rollout.target.number)
+    };
+    let mut text = "the last rollout is the controller's own, for a wall, so name where to go".to_owned();
+    if asked.phase == Phase::Done
+        && asked.course.restores.is_none()
+        && let Some(number) = active_before(asked)
+    {
+        text += &format!("; `--to {number}` undoes rollout {} of {}", asked.target.number, asked.author);
+    }
+    if let Some(number) = active_before(wall) {
+        text += &format!("; `--to {number}` undoes only the wall");
+    }
+    text
+}
+
 fn pace_of(request: site::RevertRolloutRequest) -> Pace {
     if request.at_once { Pace::AtOnce } else { Pace::Growing }
 }
@@ -182,7 +197,6 @@ fn pace_of(request: site::RevertRolloutRequest) -> Pace {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::rollout::stored::Rollout;
 
     fn running(course: Course) -> Rollout {
         Rollout {

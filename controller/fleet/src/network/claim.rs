@@ -180,8 +180,10 @@ fn can_share(first: &Holder, second: &Holder) -> bool {
         (Pool { .. }, Wall) => true,
         (Export { .. } | Import { .. }, Export { .. } | Import { .. }) => true,
         (Block { tenant }, Vpc { tenant: of_vpc, .. }) => tenant == of_vpc,
-        // After a restore, an operator enters the lost settings and blocks again while DPUs still run them.
-        (other, Dpu { .. }) => !matches!(other, Anycast { .. } | Vpc { .. }),
+        // After a restore, an operator enters the lost pools and blocks again while DPUs still run them.
+        (other, Dpu { .. }) => {
+            !matches!(other, Anycast { .. } | Vpc { .. } | Server { .. } | Service { .. } | Management | Bmc { .. })
+        }
         (Fabric, Fabric) => true,
         _ => false,
     }
@@ -261,5 +263,21 @@ impl fmt::Display for Claim {
             Holder::Block { tenant } => write!(f, "the block {resource} of tenant `{tenant}`"),
             holder => write!(f, "{resource} of {holder}"),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn no_machine_of_the_site_gets_an_address_in_a_lost_tenants_network() {
+        let lost = Claim::new("10.23.0.0/24".parse::<IpNet>().unwrap(), Holder::Dpu { name: "dpu".into() });
+        let inside = |holder| Claim::new("10.23.0.2".parse::<IpAddr>().unwrap(), holder);
+        assert!(inside(Holder::Server { field: "nameservers".into(), port: None }).excludes(&lost));
+        for url in ["https://10.23.0.2", "10.23.0.2", "10.23.0.2:8443"] {
+            assert!(Claim::of_bmc("host-1", url).unwrap().excludes(&lost), "{url}");
+        }
+        assert!(!inside(Holder::Block { tenant: "acme".into() }).excludes(&lost));
     }
 }

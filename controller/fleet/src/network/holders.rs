@@ -65,7 +65,9 @@ impl Claim {
     /// Returns the claim of a machine's BMC, if its URL has an address that is routed.
     #[must_use]
     pub fn of_bmc(machine: &str, url: &str) -> Option<Self> {
-        Self::of_machine(address_in(url)?, Holder::Bmc { machine: machine.to_owned() })
+        // A sheet can have the address alone.
+        let bare = || url.trim().parse().ok().or_else(|| address_in(&format!("https://{url}")));
+        Self::of_machine(address_in(url).or_else(bare)?, Holder::Bmc { machine: machine.to_owned() })
     }
 
     /// Returns the claims of the BMCs in a host's description.

@@ -183,12 +183,12 @@ impl BootedHost<'_> {
     fn machine(&self, host: &HostDetail) -> FakeMachine {
         let (id, serial) = host.summary.as_ref().map_or(("", ""), |summary| (&summary.machine_id, &summary.serial));
         let directory = self.booted.controller_file.with_file_name(MACHINES).join(id);
-        let machine = FakeMachine::new(directory.clone(), id, serial, &host.mac);
+        let machine = FakeMachine::new(directory, id, serial, &host.mac);
         if self.booted.tpm.is_none() {
             return machine;
         }
-        // Nothing listens at this socket. The image's report of that is replaced with the stand-in's evidence.
-        machine.with_tpm(directory.join("tpm"), Vec::new(), "")
+        // The image finds no TPM there. Its report of that is replaced with the stand-in's evidence.
+        machine.with_tpm("/nonexistent".into(), Vec::new(), "")
     }
 }
 

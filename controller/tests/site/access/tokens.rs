@@ -303,7 +303,7 @@ async fn the_tokens_of_an_older_copy_wait_for_an_operator_with_a_certificate() {
         let Guarded { ca, daemon, _dir: dir } = site;
         daemon.stop().await;
         fs::write(dir.path().join("site.db.progress"), progress).unwrap();
-        let settings = config_of(dir.path(), 2, &write_tls(dir.path(), &ca));
+        let settings = config_of(dir.path(), 2, write_tls(dir.path(), &ca));
         Guarded { ca, daemon: start(dir.path(), settings).await, _dir: dir }
     };
     let naming = |name: &str| site::ConfirmApiTokensRequest { names: vec![name.into()], all: false };

@@ -205,7 +205,11 @@ async fn a_new_site_tries_each_wall_once_by_itself() {
     site.expect_bmc("mistyped", "172.61.5.9").await.unwrap();
     site.watch_claims().await;
     assert_eq!(site.status().await.state, "running");
-    site.operators.revert_rollout(Request::new(site::RevertRolloutRequest::default())).await.unwrap();
+    let back_to = |to| Request::new(site::RevertRolloutRequest { to, ..Default::default() });
+    let refusal = site.operators.revert_rollout(back_to(None)).await.unwrap_err();
+    assert!(refusal.message().contains("`--to 1` undoes rollout 2"), "{refusal}");
+    assert!(refusal.message().ends_with("`--to 2` undoes only the wall"), "{refusal}");
+    site.operators.revert_rollout(back_to(Some(2))).await.unwrap();
     site.prove_stage().await;
     site.watch_claims().await;
     assert_eq!(site.status().await.state, "rolled_back");
