@@ -135,6 +135,7 @@ const ROLLOUTS: &[&str] = &[
     "field forge.DpuSoftware 3 templates_sha256 string implicit",
     "field forge.DpuSoftware 4 agent_sha256 string implicit",
     "field forge.DpuSoftware 5 agent_parts uint32 implicit",
+    "field forge.DpuSoftware 20 allow_losses bool implicit",
     "message forge.TemplateSet",
     "field forge.TemplateSet 1 files forge.TemplateFile repeated",
     "message forge.TemplateFile",
