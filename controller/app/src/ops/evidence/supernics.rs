@@ -52,12 +52,15 @@ impl Operations {
             "credentials.rotate_nic_lockdown" if is_own() => Some((order, Goal::Rotate)),
             _ => None,
         })?;
-        let is_trusted =
-            site.boot_policy.as_ref().filter(|_| site.attestation.known() == Some(&true)).is_none_or(|policy| {
+        let is_trusted = match &site.boot_policy {
+            Some(policy) if site.attestation.known() == Some(&true) => {
                 let policy = policy.current();
-                let verdict = Verdict::of(record, &policy).filter(|_| BootRecord::of(record).has_current_evidence());
-                verdict.is_some_and(|verdict| verdict.distrust().is_none() || verdict.never_had_tpm())
-            });
+                let verdict = Verdict::of(record, &policy);
+                BootRecord::of(record).has_current_evidence()
+                    && verdict.is_some_and(|verdict| verdict.distrust().is_none() || verdict.never_had_tpm())
+            }
+            _ => true,
+        };
         let is_paused = self.store.paused_since().is_some();
         if !is_trusted || is_paused || !has_no_tenant(record, &self.queries.rules().of(record)) {
             return None;

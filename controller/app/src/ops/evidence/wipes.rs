@@ -85,7 +85,7 @@ impl Operations {
     fn boot_fault(&self, record: &HostRecord, cleaning: &mut Cleaning) -> Option<String> {
         let site = self.queries.switches();
         let policy = site.boot_policy.as_ref()?.current();
-        let verdict = Verdict::of(record, &policy).filter(|_| BootRecord::of(record).has_evidence());
+        let verdict = if BootRecord::of(record).has_evidence() { Verdict::of(record, &policy) } else { None };
         let distrust = verdict
             .as_ref()
             .map_or(Some("it was not measured".to_owned()), |verdict| verdict.distrust().map(|why| why.to_string()));

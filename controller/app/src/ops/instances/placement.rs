@@ -71,7 +71,9 @@ impl Operations {
         let (mut skipped, mut refusals) = (SkippedHosts::default(), 0);
         let os = request.config.as_ref().and_then(|config| config.os.as_ref());
         let has_image = matches!(os.and_then(|os| os.variant.as_ref()), Some(Variant::Image(_)));
-        let (mut by_name, mut last, mut full) = (self.hosts_by_preference(&site), VecDeque::new(), BTreeMap::new());
+        let mut by_name = self.hosts_by_preference(&site);
+        let mut last = VecDeque::new();
+        let mut full = BTreeMap::new();
         while let Some((stored, is_last)) =
             by_name.next().map(|one| (one, false)).or_else(|| Some((last.pop_front()?, true)))
         {
