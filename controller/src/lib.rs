@@ -12,6 +12,7 @@
 //! rest              the HTTP API: JSON, transcoded to gRPC calls
 //! api               gRPC: `forge` for agents and tenants, `site` for operators
 //! access, listen    authentication; connections
+//! priority          the order of service: threads, seats, and tenants' CPU time
 //! ```
 
 mod access;
@@ -22,6 +23,7 @@ pub mod dev;
 mod listen;
 mod metrics;
 pub mod network;
+mod priority;
 mod rest;
 mod serve;
 pub mod store;

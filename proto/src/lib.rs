@@ -103,6 +103,8 @@ pub const WARNING: &str = "warning-bin";
 pub const ERROR_REASON: &str = "error-reason";
 /// Metadata of a refusal: the field of the request that has caused it.
 pub const ERROR_FIELD: &str = "error-field";
+/// Metadata of a refusal: after how many seconds the call should be repeated.
+pub const RETRY_AFTER: &str = "retry-after";
 
 /// Metadata of `AllocateInstance`: a request with the same text and tenant returns the instance that this one has created.
 pub const IDEMPOTENCY_KEY: &str = "idempotency-key";

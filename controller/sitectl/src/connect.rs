@@ -19,11 +19,11 @@ use tonic::{
     Request, Status,
     metadata::{AsciiMetadataValue, MetadataValue},
     service::{Interceptor, interceptor::InterceptedService},
-    transport::{Certificate, Channel, ClientTlsConfig, Endpoint, Identity},
+    transport::{Certificate, ClientTlsConfig, Endpoint, Identity},
 };
 use x509_cert::der::Decode as _;
 
-use crate::{bearer, failure::Failure, transport::reason};
+use crate::{bearer, failure::Failure, retry::Retrying, transport::reason};
 
 /// Where a controller on this machine listens unless it is told otherwise, a development site too.
 const DEFAULT_CONTROLLER: &str = "http://127.0.0.1:1079";
@@ -91,8 +91,8 @@ pub(crate) struct Controller {
     has_token: bool,
     /// The operator's reason for a change.
     pub(crate) why: Option<String>,
-    pub(crate) site: SiteClient<InterceptedService<Channel, Signed>>,
-    pub(crate) forge: ForgeClient<InterceptedService<Channel, Signed>>,
+    pub(crate) site: SiteClient<InterceptedService<Retrying, Signed>>,
+    pub(crate) forge: ForgeClient<InterceptedService<Retrying, Signed>>,
 }
 
 // Enough for the lists without pages, such as all addresses, of a site with 100,000 hosts.
@@ -159,6 +159,7 @@ impl ControllerArgs {
             controller: url.clone(),
             why: reason(&error, url.starts_with("https://")),
         })?;
+        let channel = Retrying(channel);
         let signed = Signed { author: myself(), reason: self.why.clone(), authorization };
         Ok(Controller {
             site: SiteClient::with_interceptor(channel.clone(), signed.clone())
@@ -355,8 +356,17 @@ pub(crate) fn myself() -> String {
 
 /// The message of a response, after its warning has been shown.
 pub(crate) fn heeded<T>(response: tonic::Response<T>) -> T {
+    heeded_except(response, None)
+}
+
+/// Works like [`heeded`], but leaves out a part of the warning that has been `shown` before the call.
+pub(crate) fn heeded_except<T>(response: tonic::Response<T>, shown: Option<&str>) -> T {
     if let Some(Ok(warning)) = response.metadata().get_bin(proto::WARNING).map(|value| value.to_bytes()) {
-        crate::terminal::warn(&String::from_utf8_lossy(&warning));
+        let warning = String::from_utf8_lossy(&warning);
+        let parts: Vec<&str> = warning.split("; ").filter(|part| Some(*part) != shown).collect();
+        if !parts.is_empty() {
+            crate::terminal::warn(&parts.join("; "));
+        }
     }
     response.into_inner()
 }

@@ -34,8 +34,11 @@ mod output;
 mod password;
 mod pki;
 mod pool;
+mod public_address;
 mod purpose;
 mod question;
+mod retention;
+mod retry;
 mod rollout;
 mod rules;
 mod security_group;
@@ -99,6 +102,7 @@ async fn run(cli: Cli) -> Result<String, Failure> {
         Command::Server(command) => server::run(command, connect().await?, format).await,
         Command::Image(command) => named_item::image(command, connect().await?, format).await,
         Command::SshKey(command) => named_item::key(command, connect().await?, format).await,
+        Command::PublicAddress(command) => public_address::run(command, connect().await?, format).await,
         Command::Ib(command) => infiniband::run(command, connect().await?, format).await,
         Command::SecurityGroup(command) => security_group::run(command, connect().await?, format).await,
         Command::ExtensionService(command) => extension_service::run(command, connect().await?, format).await,
@@ -114,6 +118,7 @@ async fn run(cli: Cli) -> Result<String, Failure> {
         Command::Ui(command) => ui::run(command, connect().await?, format).await,
         Command::Lease(command) => lease::run(command, connect().await?, format).await,
         Command::Firmware(command) => firmware::run(command, connect().await?, format).await,
+        Command::Retention(command) => retention::run(command, connect().await?, format).await,
         Command::Driver(command) => driver::run(command, connect().await?, format).await,
         Command::Claim(command) => claim::run(command, connect().await?, format).await,
         Command::Pool(command) => pool::run(command, connect().await?, format).await,

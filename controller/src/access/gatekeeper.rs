@@ -20,7 +20,10 @@ use super::{
     refused::RefusedCertificates,
     share::Shares,
 };
-use crate::listen::{PeerInfo, Rated, is_of_this_machine};
+use crate::{
+    listen::{PeerInfo, Rated, is_of_this_machine},
+    priority::{SHORTEST_WAIT, retry_after},
+};
 
 /// The health service, which any client may call, e.g. a load balancer.
 pub(crate) const HEALTH_SERVICE: &str = "/grpc.health.v1.Health/";
@@ -103,7 +106,7 @@ impl Gatekeeper {
             (None, None) => return Ok((Role::Anybody, None)),
         };
         if let Role::OfTenant(name) = &role {
-            let too_many = |rate| Status::resource_exhausted(format!("{role} may make {rate} calls a second: wait"));
+            let too_many = |rate| retry_after(SHORTEST_WAIT, format!("{role} may make {rate} calls a second: wait"));
             self.rates.take(name, Instant::now()).map_err(too_many)?;
         }
         if role.has(permission_for(path)) {
@@ -149,13 +152,17 @@ impl Gatekeeper {
         let unknown = || Status::unauthenticated("the token is not valid: it is unknown, or was revoked");
         let (token, now) = (site.api_tokens.get(hash).ok_or_else(unknown)?, Timestamp::now());
         if token.has_expired(now) {
-            return Err(Status::unauthenticated(format!("the token `{}` expired at {}", token.name, token.expires_at)));
+            return Err(Status::unauthenticated(format!(
+                "the token `{}` expired at {}",
+                token.own_name(),
+                token.expires_at
+            )));
         }
         if self.site.as_ref().is_some_and(|site| site.0.is_token_suspended(&token)) {
             return Err(Status::unauthenticated(format!(
                 "the token `{}` is suspended, because the site's database is an older copy: an operator with a \
                  certificate can run `sitectl token confirm`",
-                token.name
+                token.own_name()
             )));
         }
         site.api_tokens.note_use(hash, now);

@@ -22,12 +22,15 @@ use super::{
     credentials::Credentials,
     gatekeeper::Gatekeeper,
     methods::{WATCH_CONFIG, permission_for},
-    refusal::refuse,
+    refusal::{refuse, use_own_names},
     share::InFlight,
 };
-use crate::listen::{
-    PeerInfo,
-    bodies::{Room, RoomSlot, bounded},
+use crate::{
+    listen::{
+        PeerInfo,
+        bodies::{Room, RoomSlot, bounded},
+    },
+    priority::{SHORTEST_WAIT, retry_after},
 };
 
 /// Longest name of an author, and longest reason, in characters.
@@ -53,6 +56,16 @@ fn author_of<Q>(role: &Role, credentials: Option<&Credentials>, request: &http::
     let request = given.map_or_else(|| Uuid::new_v4().to_string(), str::to_owned);
     let tenant = if let Role::OfTenant(name) = role { name.to_string() } else { String::new() };
     Some(Author { name, call, reason: text(proto::REASON).unwrap_or_default(), needs_reason: false, request, tenant })
+}
+
+/// Adds the headers to a caller that make its request safe to repeat. Machines send none.
+fn with_conditions(caller: Caller, headers: &http::HeaderMap) -> Caller {
+    if caller.author().is_none() {
+        return caller;
+    }
+    let key = headers.get(proto::IDEMPOTENCY_KEY).map(|key| String::from_utf8_lossy(key.as_bytes()));
+    let only_creates = headers.get(http::header::IF_NONE_MATCH).is_some_and(|tags| tags == "*");
+    caller.with_request_key(key.as_deref()).creating_only(only_creates)
 }
 
 /// What the log lines and the response of an author's call have: the id of the request.
@@ -130,7 +143,7 @@ impl<S> Guarded<S> {
         let peer = request.extensions().get::<PeerInfo>().cloned();
         let admitted = self.gatekeeper.admit(&request).and_then(|(role, token)| {
             let too_many =
-                |max| Status::resource_exhausted(format!("{role} has {max} calls in flight: wait for their answers"));
+                |max| retry_after(SHORTEST_WAIT, format!("{role} has {max} calls in flight: wait for their answers"));
             let permit = match &token {
                 Some(Credentials::Token(token)) => self.gatekeeper.shares.take_for_token(&role, &token.hash),
                 Some(Credentials::SignIn(sign_in)) => self.gatekeeper.shares.take_for_token(&role, &sign_in.name),
@@ -153,16 +166,23 @@ impl<S> Guarded<S> {
                 if let Some(slot) = request.extensions().get::<RoomSlot>() {
                     slot.get_or_init(|| Arc::clone(&room));
                 }
+                if author.is_some() {
+                    request.extensions_mut().insert(permit.outbox());
+                }
                 let trace = author.as_ref().map(trace_of);
-                request.extensions_mut().insert(Caller::new(role, author).with_token(token));
+                let trace = trace.map(|trace| (trace, Caller::new(role.clone(), None)));
+                let caller = with_conditions(Caller::new(role, author).with_token(token), request.headers());
+                request.extensions_mut().insert(caller);
                 let (head, body) = request.into_parts();
                 let body = bounded(Body::new(body), &head.uri, Arc::clone(&room));
                 let answer = self.inner.call(http::Request::from_parts(head, body));
                 let call = WithPermit { answer, _permit: (permit, room) };
-                if let Some(trace) = trace {
+                if let Some((trace, reader)) = trace {
                     return Box::pin(async move {
                         let WithPermit { answer, _permit } = call;
-                        traced(trace, answer).await
+                        let mut response = traced(trace, answer).await?;
+                        use_own_names(&reader, &mut response);
+                        Ok(response)
                     });
                 }
                 if !is_host {

@@ -17,6 +17,7 @@ mod issuer;
 mod layer;
 mod methods;
 mod oidc;
+mod order;
 mod page_logins;
 mod rate;
 mod refusal;
@@ -34,6 +35,7 @@ pub(crate) use methods::WATCH_CONFIG;
 #[cfg(test)]
 pub(crate) use methods::permission_for;
 pub(crate) use oidc::{KeyReader, Verifier};
+pub(crate) use order::Order;
 pub(crate) use page_logins::PageLogins;
 pub(crate) use refusal::refuse;
 pub(crate) use refused::RefusedCertificates;

@@ -12,7 +12,7 @@ use prometheus_client::{
 };
 use proto::tenants::{InstanceType, ListTenantsRequest, Tenant};
 
-use crate::api::viewer;
+use crate::{api::viewer, priority::run_apart};
 
 /// How long a scrape waits for a count. A large site's takes longer, and is in the next scrape.
 const PATIENCE: Duration = Duration::from_millis(500);
@@ -30,12 +30,12 @@ impl Capacity {
 
     pub(super) async fn register(&self, registry: &mut Registry) {
         let (ops, last) = (self.ops.clone(), Arc::clone(&self.last));
-        let counting = tokio::spawn(async move {
+        let counting = tokio::spawn(run_apart(Box::pin(async move {
             let types = ops.instance_types(&viewer(), "").await?;
             let tenants = ops.tenants(&viewer(), &ListTenantsRequest::default()).await?.tenants;
             *last.lock().unwrap_or_else(PoisonError::into_inner) = (types, tenants);
             Ok::<_, OpError>(())
-        });
+        })));
         tokio::time::timeout(PATIENCE, counting).await.ok();
         let (types, tenants) = &*self.last.lock().unwrap_or_else(PoisonError::into_inner);
         let [free, together, hosts, quota, gpus] = [(); 5].map(|()| Family::<Vec<(&str, String)>, Gauge>::default());

@@ -4,6 +4,7 @@ mod boot;
 mod calls;
 mod capacity;
 mod cycles;
+mod disk;
 mod drivers;
 mod firmware;
 mod first_release;
@@ -31,7 +32,7 @@ use prometheus_client::{
 use store::{Result, Store};
 use types::Timestamp;
 
-use crate::api::forge::Notifier;
+use crate::{api::forge::Notifier, priority::Lanes};
 
 pub(crate) use boot::BootMetrics;
 pub(crate) use calls::Calls;
@@ -70,9 +71,11 @@ pub(crate) struct Sources {
     pub(crate) rules: Arc<ActiveRules>,
     pub(crate) counters: Arc<ReconcileCounters>,
     pub(crate) calls: Calls,
+    pub(crate) lanes: Arc<Lanes>,
     pub(crate) capacity: Capacity,
     pub(crate) boot: BootMetrics,
     pub(crate) drivers: DriverBoard,
+    pub(crate) growth: app::retention::GrowthWatch,
     pub(crate) management: app::management::ManagementNetwork,
     pub(crate) fabric: app::fabric::Exchange,
     pub(crate) switches: rules::Site,
@@ -149,6 +152,7 @@ async fn open_site(registry: &mut Registry, sources: &Sources) -> Result<()> {
     reconciler(registry, counters);
     cycles::register(registry, counters);
     database(registry, store);
+    disk::register(registry, store, &sources.growth);
     management_dhcp::register(registry, &sources.management, now);
     if let Some(site) = sources.store.cached_now().filter(|_| sources.switches.firmware_check) {
         firmware::register(
@@ -164,6 +168,7 @@ async fn open_site(registry: &mut Registry, sources: &Sources) -> Result<()> {
     }
     sources.capacity.register(registry).await;
     calls.register(registry);
+    sources.lanes.register(registry);
     sources.boot.register(registry);
     if let Some(notifier) = &sources.notifier {
         notifier.register(registry);
@@ -269,6 +274,12 @@ fn database(registry: &mut Registry, store: &Store) {
     registry.register("memory_differences", help, ConstCounter::new(load.differences()));
     let failures = ConstCounter::new(writing.failures());
     registry.register("database_write_failures", "Failed writes to the database", failures);
+    let help = "The sum of the clock's steps, which usage leaves out";
+    registry.register(
+        "clock_steps_seconds",
+        help,
+        prometheus_client::metrics::gauge::ConstGauge::new(store.clock_skew().seconds()),
+    );
 }
 
 fn active_rules(registry: &mut Registry, rules: &ActiveRules) {

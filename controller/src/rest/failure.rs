@@ -4,7 +4,7 @@ use hyper::StatusCode;
 use serde_json::Value;
 use tonic::{Code, Status};
 
-use crate::listen::shortened;
+use crate::listen::{general_reason, shortened};
 
 /// Why a request has failed.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -12,18 +12,39 @@ pub(super) struct Failure {
     pub(super) status: StatusCode,
     pub(super) code: Code,
     pub(super) message: String,
-    /// The reason and the field, for the calls that give them.
-    details: Vec<(&'static str, String)>,
+    /// The word by which clients tell it from others.
+    reason: String,
+    /// The refused field, for the calls that name one.
+    field: Option<String>,
+    /// The seconds after which the request should be repeated.
+    pub(super) retry_after: Option<u32>,
 }
 
 impl Failure {
     /// A failure with the usual HTTP status of its code.
     pub(super) fn new(code: Code, message: impl AsRef<str>) -> Self {
-        Self { status: meaning(code).1, code, message: shortened(message.as_ref()), details: Vec::new() }
+        Self {
+            status: meaning(code).1,
+            code,
+            message: shortened(message.as_ref()),
+            reason: general_reason(code).as_str().to_owned(),
+            field: None,
+            retry_after: None,
+        }
     }
 
     pub(super) fn invalid(message: impl AsRef<str>) -> Self {
         Self::new(Code::InvalidArgument, message)
+    }
+
+    /// Refuses a place in a request. As with operations, only the name of a top-level field becomes `field`.
+    pub(super) fn invalid_at(place: &str, why: impl std::fmt::Display) -> Self {
+        const MAX_NAME_BYTES: usize = 64;
+        let mut failure = Self::invalid(format!("{place}: {why}"));
+        if place.len() <= MAX_NAME_BYTES && place.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_') {
+            failure.field = Some(place.to_owned());
+        }
+        failure
     }
 
     pub(super) fn internal(cause: impl ToString) -> Self {
@@ -38,16 +59,18 @@ impl Failure {
     }
 
     pub(super) fn json(&self) -> String {
-        let all = [("code", meaning(self.code).0), ("message", &self.message)].into_iter();
-        Value::from_iter(all.chain(self.details.iter().map(|(name, text)| (*name, text.as_str())))).to_string()
+        let always = [("code", meaning(self.code).0), ("message", &self.message), ("reason", &self.reason)];
+        let field = self.field.as_deref().map(|field| ("field", field));
+        Value::from_iter(always.into_iter().chain(field)).to_string()
     }
 }
 
 impl From<Status> for Failure {
     fn from(status: Status) -> Self {
-        let detail = |(name, key)| Some((name, status.metadata().get(key)?.to_str().ok()?.to_owned()));
-        let details = [("reason", proto::ERROR_REASON), ("field", proto::ERROR_FIELD)].into_iter().filter_map(detail);
-        Self { details: details.collect(), ..Self::new(status.code(), status.message()) }
+        let detail = |key: &str| Some(status.metadata().get(key)?.to_str().ok()?.to_owned());
+        let reason = detail(proto::ERROR_REASON).unwrap_or_else(|| general_reason(status.code()).as_str().to_owned());
+        let retry_after = detail(proto::RETRY_AFTER).and_then(|seconds| seconds.parse().ok());
+        Self { reason, retry_after, field: detail(proto::ERROR_FIELD), ..Self::new(status.code(), status.message()) }
     }
 }
 

@@ -22,10 +22,13 @@ use super::{
     json, openapi, request,
     response::{error_response, json_response, transcode, without_body},
 };
-use crate::listen::{
-    CALL_TIMEOUT, HttpHandler, PeerInfo, TlsFiles,
-    bodies::{Buffer, FREE_BYTES, MAX_BODY_BYTES, Room, RoomSlot},
-    is_of_this_machine,
+use crate::{
+    listen::{
+        CALL_TIMEOUT, HttpHandler, PeerInfo, TlsFiles,
+        bodies::{Buffer, FREE_BYTES, MAX_BODY_BYTES, Room, RoomSlot},
+        is_of_this_machine,
+    },
+    priority::CurrentShare,
 };
 
 const BODY_TIMEOUT: Duration = Duration::from_secs(30);
@@ -46,7 +49,9 @@ where
         has_tls: tls.is_some(),
         needs_credentials: tls.is_some_and(TlsFiles::verifies_clients),
     };
-    Arc::new(move |request: Request<Incoming>| FutureExt::boxed(gateway.clone().answer(request)))
+    Arc::new(move |request: Request<Incoming>| {
+        FutureExt::boxed(CurrentShare::default().scope(gateway.clone().answer(request)))
+    })
 }
 
 #[derive(Clone)]
@@ -81,7 +86,10 @@ impl Gateway {
             Ok(Target::OtherMethods(allowed)) => method_not_allowed(&allowed),
             Err(failure) => error_response(&failure),
         };
-        let _ = timeout(DISCARD_TIMEOUT, discard(&mut body, MAX_DISCARDED_BYTES)).await;
+        // A client that is told to wait has to hear that, however large its request is.
+        let is_told_to_wait = response.headers().contains_key(header::RETRY_AFTER);
+        let limit = if is_told_to_wait { MAX_BODY_BYTES } else { MAX_DISCARDED_BYTES };
+        let _ = timeout(DISCARD_TIMEOUT, discard(&mut body, limit)).await;
         response.headers_mut().insert(header::CACHE_CONTROL, HeaderValue::from_static("no-store"));
         response.headers_mut().insert(header::X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
         if is_head { without_body(response) } else { response }
@@ -199,7 +207,7 @@ async fn grpc_frame(
         room.clear();
         frame
     };
-    tokio::task::spawn_blocking(encode).await.map_err(Failure::internal)?.map(Bytes::from)
+    CurrentShare::get().compute(encode).await.map_err(Failure::internal)?.map(Bytes::from)
 }
 
 async fn read(body: &mut Incoming, room: &Room) -> Result<Vec<u8>, Failure> {

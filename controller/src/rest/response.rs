@@ -7,24 +7,25 @@ use axum::response::{
     sse::{Event, KeepAlive, Sse},
 };
 use futures_util::{StreamExt as _, stream};
-use http_body_util::Full;
+use http_body_util::{BodyExt as _, Full, StreamBody};
 use hyper::{
     Response, StatusCode, Uri,
-    body::{Body as _, Buf as _, Bytes},
+    body::{Body as _, Buf as _, Bytes, Frame},
     header::{self, HeaderValue},
 };
-use prost_reflect::{DynamicMessage, SerializeOptions};
+use prost_reflect::DynamicMessage;
 use tonic::{
     Code, Status, Streaming,
     body::Body,
     codec::{DecodeBuf, Decoder},
 };
 
-use super::{bindings::Binding, failure::Failure};
-
-/// As in `sitectl -o json`: the names of the .proto files, numbers as numbers, and also the fields that are empty.
-const JSON: SerializeOptions =
-    SerializeOptions::new().use_proto_field_name(true).stringify_64_bit_integers(false).skip_default_fields(false);
+use super::{
+    bindings::Binding,
+    failure::Failure,
+    json_parts::{JsonParts, to_json},
+};
+use crate::{listen::bodies::HEADER_BYTES, priority::CurrentShare};
 
 /// Parameters that choose a page. A response has the next value in the field `next_NAME`.
 const PAGE_PARAMETERS: [&str; 2] = ["page_token", "page"];
@@ -38,6 +39,9 @@ pub(super) fn json_response(status: StatusCode, json: impl Into<Bytes>) -> Respo
 
 pub(super) fn error_response(failure: &Failure) -> Response<Body> {
     let mut response = json_response(failure.status, failure.json() + "\n");
+    if let Some(seconds) = failure.retry_after {
+        response.headers_mut().insert(header::RETRY_AFTER, seconds.into());
+    }
     if failure.status == StatusCode::UNAUTHORIZED {
         response.headers_mut().insert(header::WWW_AUTHENTICATE, HeaderValue::from_static("Bearer"));
     }
@@ -60,29 +64,77 @@ pub(super) async fn transcode(
     if let Some(status) = Status::from_header_map(grpc.headers()).filter(|status| status.code() != Code::Ok) {
         return Err(status.into());
     }
-    let mut messages = Streaming::new_response(Undecoded, grpc.into_body(), StatusCode::OK, None, Some(usize::MAX));
     if binding.rpc.is_server_streaming() {
+        let messages = Streaming::new_response(Undecoded, grpc.into_body(), StatusCode::OK, None, Some(usize::MAX));
         return Ok(events(binding, messages));
     }
-    let encoded = messages.message().await?.ok_or_else(|| Failure::internal("the call has no response"))?;
+    let encoded = only_message(grpc.into_body()).await?;
     // A list of all hosts takes too long for a thread that serves polls.
-    tokio::task::spawn_blocking(move || unary(binding, &uri, encoded)).await.map_err(Failure::internal)?
+    let share = CurrentShare::get();
+    share.clone().compute(move || unary(binding, &uri, encoded, share)).await.map_err(Failure::internal)?
 }
 
-fn unary(binding: &Binding, uri: &Uri, encoded: Bytes) -> Result<Response<Body>, Failure> {
+/// Returns the message of a unary call. It is not copied, so it counts as unread for as long as it is kept.
+async fn only_message(body: Body) -> Result<Bytes, Failure> {
+    let whole = body.collect().await?;
+    if let Some(status) = whole.trailers().and_then(Status::from_header_map)
+        && status.code() != Code::Ok
+    {
+        return Err(status.into());
+    }
+    let framed = whole.to_bytes();
+    let message = framed.get(HEADER_BYTES..).ok_or_else(|| Failure::internal("the call has no response"))?;
+    Ok(framed.slice_ref(message))
+}
+
+fn unary(binding: &Binding, uri: &Uri, encoded: Bytes, share: CurrentShare) -> Result<Response<Body>, Failure> {
     if binding.success() == StatusCode::NO_CONTENT {
         let mut response = Response::new(Body::empty());
         *response.status_mut() = StatusCode::NO_CONTENT;
         return Ok(response);
     }
-    let mut message = DynamicMessage::decode(binding.rpc.output(), encoded).map_err(Failure::internal)?;
+    if binding.item.is_none()
+        && let Some(parts) = JsonParts::of(binding.rpc.output(), &encoded)
+    {
+        let mut response = json_response(binding.success(), "");
+        response.headers_mut().extend(next_page(binding, uri, &parts.other_fields).map(|link| (header::LINK, link)));
+        *response.body_mut() = body_of_parts(parts, share);
+        return Ok(response);
+    }
+    let mut message = DynamicMessage::decode(binding.rpc.output(), encoded.as_ref()).map_err(Failure::internal)?;
     if let Some(field) = &binding.item {
         let item = message.get_field(field).as_list().and_then(|list| list.first()?.as_message().cloned());
         message = item.ok_or_else(|| Failure::new(Code::NotFound, format!("{} does not exist", uri.path())))?;
     }
-    let mut response = json_response(binding.success(), to_json(&message)? + "\n");
+    let json = WholeJson { text: to_json(&message)? + "\n", _encoded: encoded };
+    let mut response = json_response(binding.success(), Bytes::from_owner(json));
     response.headers_mut().extend(next_page(binding, uri, &message).map(|link| (header::LINK, link)));
     Ok(response)
+}
+
+/// Keeps a call's message, which counts as unread, until its JSON is sent.
+struct WholeJson {
+    text: String,
+    _encoded: Bytes,
+}
+
+impl AsRef<[u8]> for WholeJson {
+    fn as_ref(&self) -> &[u8] {
+        self.text.as_bytes()
+    }
+}
+
+/// Returns a body that writes each part when the client is ready for it. A failure breaks the body off.
+fn body_of_parts(parts: JsonParts, share: CurrentShare) -> Body {
+    let next = |mut parts: JsonParts| -> Result<_, Status> {
+        let part = parts.next_part().map_err(|failure| Status::internal(failure.message))?;
+        Ok(part.map(|text| (Frame::data(Bytes::from(text)), parts)))
+    };
+    let frames = stream::try_unfold(parts, move |parts| {
+        let written = share.clone().compute(move || next(parts));
+        async move { written.await.map_err(|error| Status::internal(error.to_string()))? }
+    });
+    Body::new(StreamBody::new(frames))
 }
 
 /// The `Link` header to the next page (RFC 8288), if there is one.
@@ -113,12 +165,6 @@ async fn event(binding: &'static Binding, encoded: Result<Bytes, Status>) -> Res
     let json = move || to_json(&DynamicMessage::decode(binding.rpc.output(), encoded).map_err(Failure::internal)?);
     let json = tokio::task::spawn_blocking(json).await.map_err(Failure::internal)??;
     Ok(Event::default().data(json))
-}
-
-fn to_json(message: &DynamicMessage) -> Result<String, Failure> {
-    let mut writer = serde_json::Serializer::new(Vec::new());
-    message.serialize_with_options(&mut writer, &JSON).map_err(Failure::internal)?;
-    String::from_utf8(writer.into_inner()).map_err(Failure::internal)
 }
 
 /// Leaves the messages of a response encoded.

@@ -10,7 +10,7 @@ use axum::{
     Router,
     extract::State,
     http::{StatusCode, header::CONNECTION},
-    middleware::map_response,
+    middleware::{from_fn_with_state, map_response},
     response::Response,
     routing::get,
 };
@@ -25,6 +25,7 @@ use super::{
 use crate::{
     listen::{Scrapers, TlsFiles},
     metrics::{self, Sources},
+    priority::{Class, Lanes, within_share},
 };
 
 /// Set once the site is open; a standby has none.
@@ -37,6 +38,7 @@ pub(super) async fn start(
     runner: &mut Runner,
     config: &Config,
     sources: &OpenSources,
+    lanes: &Lanes,
     tls: Option<Arc<TlsFiles>>,
 ) -> Result<Option<SocketAddr>, ServeError> {
     let Some(wanted) = config.metrics_listen else { return Ok(None) };
@@ -54,6 +56,7 @@ pub(super) async fn start(
     };
     let router = Router::new()
         .route("/metrics", get(scrape).layer(map_response(metrics::as_open_metrics)))
+        .route_layer(from_fn_with_state(lanes.share(&Class::Services), within_share))
         // A restart does not help against a lost database or another leader, so these do not count here.
         .route("/healthz", get(|| async { "ok\n" }))
         .route("/readyz", get(readiness))

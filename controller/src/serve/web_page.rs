@@ -1,8 +1,9 @@
-//! Sets up the web page from the configuration, and starts its drivers: `ui`, and `ui_tls` for changed certificates.
+//! Sets up the web page from the configuration, and starts its drivers: `ui`, `ui_counts`, and `ui_tls` for changed certificates.
 
 use std::sync::Arc;
 
 use app::drivers::Runner;
+use axum::middleware::from_fn_with_state;
 use fleet::Config;
 use tokio::net::TcpListener;
 use tracing::info;
@@ -16,6 +17,7 @@ use crate::{
     access::Gatekeeper,
     api::site::PageEntrance,
     listen::{TlsFiles, serve_browsers},
+    priority::{Share, within_share},
     ui::{self, Admission, PageSources},
 };
 
@@ -57,13 +59,14 @@ impl WebPage {
         Ok(Some(Self { listener, tls, admission, entrance }))
     }
 
-    pub(super) fn start(self, runner: &mut Runner, sources: PageSources) {
+    pub(super) fn start(self, runner: &mut Runner, share: Share, sources: PageSources) {
         let Self { listener, tls, admission, entrance } = self;
         info!(address = %entrance.address, tls = entrance.tls, "the page is served");
         if let Some(tls) = tls.clone() {
             runner.start(Box::new(TlsReload::new("ui_tls", tls)));
         }
-        let router = ui::router(sources, admission);
+        runner.start(Box::new(ui::CountsDriver::new(&sources)));
+        let router = ui::router(sources, admission).layer(from_fn_with_state(share, within_share));
         runner.start(server("ui", listener, move |listener| {
             let serving = serve_browsers(listener, tls.clone(), router.clone());
             async { match serving.await {} }

@@ -32,7 +32,7 @@ pub use sql::{CommitFate, DatabaseLoad, Interference};
 pub use tables::INSTALLED;
 pub use tables::{
     Added, AuditEvent, AuditFilter, BmcKey, CanaryEnd, CanaryOutcome, CanaryPlan, DecisionBatch, DeletedHost,
-    EnrolmentToken, ExpectedHost, InstanceChange, LoginAttempt, LoginOutcome, PackFile, PackUse, RELEASED,
-    StoredCanary, StoredPack, TokenSecret, WipeFilter,
+    EnrolmentToken, ExpectedHost, Expired, InstanceChange, LoginAttempt, LoginOutcome, PackFile, PackUse, RELEASED,
+    Retained, Retention, StoredCanary, StoredPack, TokenSecret, WipeFilter,
 };
-pub use writer::{Author, LeaderLease, Replica, Store, Tx};
+pub use writer::{AuditBudgets, Author, Disk, LeaderLease, Priority, Replica, Reserve, Store, Tx};

@@ -16,14 +16,16 @@ use crate::{
 
 const PAGE: &str = "metrics.md";
 const SOURCE: &str = "controller/src/metrics";
-/// The notifier registers its metrics itself.
-const NOTIFIER: &str = "controller/src/api/forge/notify/notifier.rs";
+/// These register their metrics themselves.
+const OTHER_SOURCES: [&str; 2] = ["controller/src/api/forge/notify/notifier.rs", "controller/src/priority/lanes.rs"];
 const PREFIX: &str = "site_controller_";
 
 /// Each name that is followed by its help text, or by a variable `help`.
 fn registered() -> Result<BTreeMap<String, String>> {
     let mut found = BTreeMap::new();
-    for file in files()?.iter().filter(|file| file.starts_with(SOURCE) || *file == NOTIFIER) {
+    for file in
+        files()?.iter().filter(|file| file.starts_with(SOURCE) || OTHER_SOURCES.iter().any(|other| *file == other))
+    {
         let mut variable = "";
         let tokens = tokens::read(&testbed::workspace().join(file))?;
         for window in tokens.windows(3) {

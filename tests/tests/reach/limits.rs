@@ -106,6 +106,23 @@ async fn later_changes_cannot_push_a_dpu_past_its_limit() {
 }
 
 #[tokio::test]
+async fn a_group_is_counted_before_its_turn_and_again_if_its_dpu_has_changed_meanwhile() {
+    let site = Site::start("{}").await;
+    let (_, interfaces) = four_vpcs(&site, [9_000, 9_000, 0, 0]).await;
+    site.rent(1, "acme", interfaces).await.unwrap();
+
+    // Each of the two fits alone, and both are counted before either has its turn.
+    let writer = site.store.write().await.unwrap();
+    let (one, other, ()) =
+        tokio::join!(put_group(&site, "vpc-22", 9_000), put_group(&site, "vpc-23", 9_000), async { drop(writer) });
+    assert_ne!(one.is_ok(), other.is_ok());
+    assert_refused(&one.and(other).unwrap_err(), Code::FailedPrecondition, "rules");
+
+    let _writer = site.store.write().await.unwrap();
+    assert_refused(&put_group(&site, "vpc-20", 10_000).await.unwrap_err(), Code::FailedPrecondition, "rules");
+}
+
+#[tokio::test]
 async fn a_group_leaves_room_for_the_rules_of_a_release() {
     let site = Site::start("{}").await;
     let (_, interfaces) = four_vpcs(&site, [10_000, 0, 0, 0]).await;

@@ -7,7 +7,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use futures_util::FutureExt as _;
+use futures_util::{FutureExt as _, future::BoxFuture};
 use store::{Store, StoreError};
 use tokio::{task::JoinSet, time::timeout};
 use tracing::{error, info};
@@ -42,8 +42,18 @@ impl Runner {
 
     /// Runs a driver from now on.
     pub fn start(&mut self, driver: Box<dyn Driver>) {
-        let (entry, store) = (self.board.entry(driver.name()), Arc::clone(&self.store));
-        self.tasks.spawn(Task { driver, entry, store, failures: 0, logged: None }.run());
+        self.start_within(driver, |task| task);
+    }
+
+    /// Is like [`Self::start`], but lets `wrap` decide where the driver's task is polled.
+    pub fn start_within(
+        &mut self,
+        driver: Box<dyn Driver>,
+        wrap: fn(BoxFuture<'static, StoreError>) -> BoxFuture<'static, StoreError>,
+    ) {
+        let entry = self.board.entry(driver.name());
+        let task = Task { driver, entry, store: Arc::clone(&self.store), failures: 0, logged: None };
+        self.tasks.spawn(wrap(Box::pin(task.run())));
     }
 
     /// Waits for `stop`, and ends the drivers.

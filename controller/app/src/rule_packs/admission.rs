@@ -7,7 +7,7 @@ use store::StoreError;
 
 use super::{
     handle::{KNOWN_USES, RulePacks},
-    offload::{RejectedPack, prove},
+    offload::{ACTIVATION_TIMEOUT, RejectedPack, TIMEOUT, prove},
     proposal::Proposal,
     recent_proofs::has_answer,
     shipped::ShippedPack,
@@ -25,15 +25,17 @@ impl RulePacks {
         if is_forced && self.has_run(rules).await? && !has_answer(rules) {
             return Ok(Ok(without_proofs(rules, "a forced return does not wait for that")));
         }
-        let alone = prove(rules, None, &self.exempt_rules).await;
+        let alone = prove(rules, None, &self.exempt_rules, TIMEOUT).await;
         // Most packs are proved whole, and need neither the site's history nor a proof of the active pack.
         let is_proved = alone.as_ref().is_ok_and(|proofs| proofs.unproved().is_empty());
         let is_admitted = is_proved || self.has_run(rules).await?;
         Ok(match alone {
             Ok(proofs) if is_admitted => Ok(proofs.warnings()),
-            Ok(_) => prove(rules, Some(self.rules.current()), &self.exempt_rules).await.map(|proofs| proofs.warnings()),
             Err(unfinished) if is_admitted => Ok(without_proofs(rules, &unfinished.why)),
-            Err(unfinished) => Err(unfinished),
+            Ok(_) | Err(_) => {
+                let compared = prove(rules, Some(self.rules.current()), &self.exempt_rules, ACTIVATION_TIMEOUT).await;
+                compared.map(|proofs| proofs.warnings())
+            }
         })
     }
 

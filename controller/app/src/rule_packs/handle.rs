@@ -22,6 +22,8 @@ pub struct RulePacks {
     pub(super) exempt_rules: Vec<String>,
     /// One change at a time.
     pub(super) permit: Arc<tokio::sync::Mutex<LastCommit>>,
+    /// Dry runs wait for each other here, and no change waits for them.
+    pub(super) dry_runs: Arc<tokio::sync::Mutex<()>>,
 }
 
 /// Settings for rule packs.

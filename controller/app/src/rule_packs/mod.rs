@@ -51,7 +51,7 @@ use self::{
     choice::PackChoice,
     handle::Turn,
     last_offer::MAX_HOSTS,
-    offload::{RejectedPack, examine, foresee, offload},
+    offload::{RejectedPack, TIMEOUT, examine, foresee, offload_for},
     proposal::{Stranded, lacking, stranded_by},
 };
 
@@ -109,7 +109,9 @@ impl RulePacks {
     pub async fn reload(&self) -> Result<Verdict, StoreError> {
         let files = match self.settings.dir.clone() {
             Some(dir) => {
-                let read = offload("reading the rules", move || read_pack_dir(&dir).map_err(|error| error.to_string()));
+                let read = offload_for(TIMEOUT, "reading the rules", move || {
+                    read_pack_dir(&dir).map_err(|error| error.to_string())
+                });
                 read.await.and_then(|read| read)
             }
             // The active rules are not stale then: there are no newer ones.
@@ -146,11 +148,12 @@ impl RulePacks {
         let proposal =
             Proposal { files: first_release::successor(&proposal.files).unwrap_or(proposal.files), ..proposal };
         let turn = self.turn().await?;
+        if proposal.dry_run {
+            drop(turn);
+            return Box::pin(self.dry_run(author, &proposal)).await;
+        }
         let (verdict, rules) = self.judge(&proposal).await?;
         self.note_offer(author, &verdict, rules.as_ref());
-        if proposal.dry_run {
-            return Ok(verdict);
-        }
         let Some(rules) = rules else { return Ok(self.refused(verdict)) };
         if let Some(objection) = verdict.objection.clone().filter(|_| !proposal.force) {
             return Ok(self.refused(Verdict { refusal: Some(objection), ..verdict }));
@@ -162,9 +165,13 @@ impl RulePacks {
             // The same rules may have other tests.
             let mut tx = self.changes(author).begin().await?;
             let (hash, files) = (rules.hash().to_owned(), proposal.files);
-            tx.describe(format!("activated rules {hash:.12}"));
-            tx.put_pack(&StoredPack { hash, files, stored_at: Timestamp::now() }).await?;
-            tx.commit().await?;
+            if tx.pack(&hash).await?.is_some_and(|stored| stored.files == files) {
+                tx.confirm().await?;
+            } else {
+                tx.describe(format!("activated rules {hash:.12}"));
+                tx.put_pack(&StoredPack { hash, files, stored_at: Timestamp::now() }).await?;
+                tx.commit().await?;
+            }
             self.rules.took();
             return Ok(Verdict { applied: true, ..verdict });
         }
@@ -176,6 +183,13 @@ impl RulePacks {
         }
         info!(hash = verdict.hash, changes = verdict.changes.len(), "other rules are active");
         Ok(Verdict { applied: true, ..verdict })
+    }
+
+    async fn dry_run(&self, author: Option<&Author>, proposal: &Proposal) -> Result<Verdict, StoreError> {
+        let _only_one = self.dry_runs.lock().await;
+        let (verdict, rules) = self.judge(proposal).await?;
+        self.note_offer(author, &verdict, rules.as_ref());
+        Ok(verdict)
     }
 
     /// Activates rules, unless a host has since entered a state that they lack.

@@ -3,7 +3,7 @@
 
 use std::{
     collections::VecDeque,
-    sync::{Arc, Mutex, PoisonError},
+    sync::{Arc, Mutex, OnceLock, PoisonError},
 };
 
 use rules::{Diagnostic, Impact, RuleSet, Safety};
@@ -13,7 +13,7 @@ use crate::act;
 const MAX_KEPT: usize = 6;
 
 /// The answers, beginning with the one that was needed last.
-static RECENT: Mutex<VecDeque<Arc<Answer>>> = Mutex::new(VecDeque::new());
+static RECENT: Mutex<VecDeque<Arc<Entry>>> = Mutex::new(VecDeque::new());
 
 /// All that an answer depends on.
 #[derive(PartialEq)]
@@ -24,9 +24,14 @@ struct Question {
     exempt_rules: Vec<String>,
 }
 
+/// A question that has been asked. Whoever asks it again before its answer waits for that.
+struct Entry {
+    question: Question,
+    answer: OnceLock<Arc<Answer>>,
+}
+
 /// What the prover says of a pack.
 pub(super) struct Answer {
-    question: Question,
     pub(super) safety: Safety,
     pub(super) circles: Vec<Diagnostic>,
 }
@@ -38,7 +43,8 @@ pub(super) fn impact(action: &str) -> Impact {
 
 /// Returns true if the prover was asked about this pack recently, as for its dry run.
 pub(super) fn has_answer(rules: &RuleSet) -> bool {
-    RECENT.lock().unwrap_or_else(PoisonError::into_inner).iter().any(|answer| answer.question.hash == rules.hash())
+    let recent = RECENT.lock().unwrap_or_else(PoisonError::into_inner);
+    recent.iter().any(|entry| entry.question.hash == rules.hash() && entry.answer.get().is_some())
 }
 
 pub(super) fn ask_prover(rules: &RuleSet, exempt_rules: &[String]) -> Arc<Answer> {
@@ -48,14 +54,15 @@ pub(super) fn ask_prover(rules: &RuleSet, exempt_rules: &[String]) -> Arc<Answer
         limits: rules.limits().map(|(_, limit)| limit).collect(),
         exempt_rules: exempt_rules.to_vec(),
     };
-    let lock = || RECENT.lock().unwrap_or_else(PoisonError::into_inner);
-    let known = lock().iter().find(|answer| answer.question == question).cloned();
-    let answer = known.unwrap_or_else(|| {
-        Arc::new(Answer { question, safety: rules.prove_safety(impact, exempt_rules), circles: rules.circles() })
-    });
-    let mut recent = lock();
-    recent.retain(|other| other.question != answer.question);
-    recent.push_front(Arc::clone(&answer));
+    let prove = || Arc::new(Answer { safety: rules.prove_safety(impact, exempt_rules), circles: rules.circles() });
+    Arc::clone(entry_for(question).answer.get_or_init(prove))
+}
+
+fn entry_for(question: Question) -> Arc<Entry> {
+    let mut recent = RECENT.lock().unwrap_or_else(PoisonError::into_inner);
+    let known = recent.iter().position(|entry| entry.question == question).and_then(|place| recent.remove(place));
+    let entry = known.unwrap_or_else(|| Arc::new(Entry { question, answer: OnceLock::new() }));
+    recent.push_front(Arc::clone(&entry));
     recent.truncate(MAX_KEPT);
-    answer
+    entry
 }

@@ -10,7 +10,7 @@ use types::Timestamp;
 use super::{
     choice::{PackChoice, stranded},
     difference::{Changed, Difference, Rewordings, cause},
-    offload::offload,
+    offload::{ACTIVATION_TIMEOUT, offload_for},
     share::HostCount,
     views::{AlikeStates, reworded_detail, view_changes},
 };
@@ -45,7 +45,7 @@ pub(super) async fn shadow(
 ) -> Result<Shadow, StoreError> {
     let (site, switches, at) = (store.cached().await?, switches.clone(), Timestamp::now());
     let doing = "trying the rules on all hosts";
-    let compared = offload(doing, move || {
+    let compared = offload_for(ACTIVATION_TIMEOUT, doing, move || {
         let mut shadow = Shadow::default();
         each_host(&site, |record| {
             shadow.compare(record, facts::snapshot(record, &switches, at), now.of(record), &then);
@@ -62,7 +62,7 @@ pub(super) fn each_host(site: &SiteCache, mut visit: impl FnMut(&HostRecord)) {
     for hosts in site.host_ids().chunks(BATCH_SIZE) {
         let records = hosts.iter().filter_map(|host| site.current(host));
         records.filter(|record| !record.life.state.as_str().is_empty()).for_each(|record| visit(&record));
-        // A low priority is not enough: Linux wakes other threads on idle cores, and this one would never be idle.
+        // Linux wakes other threads on idle cores, and this one would never be idle.
         thread::sleep(Duration::from_millis(1));
     }
 }

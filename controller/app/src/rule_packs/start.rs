@@ -1,6 +1,6 @@
 //! Which rules a controller starts with: those that decided last, and the configured directory's if they are new.
 
-use std::{path::Path, sync::Arc};
+use std::{path::Path, sync::Arc, time::Duration};
 
 use rules::{Diagnostic, LoadOptions, RuleSet};
 use store::{Author, CanaryOutcome, DirtyHosts, PackFile, Store, StoreError, StoredCanary, StoredPack};
@@ -15,6 +15,7 @@ use super::{
     first_release,
     handle::{KNOWN_USES, RulePacks, RuleSettings},
     keep,
+    offload::offload_for,
     proofs::Proofs,
     proposal::{Proposal, lacking, stranded_by},
     running_canary::Canary,
@@ -133,7 +134,7 @@ impl RulePacks {
             (Some(last), Err(error)) => (last, Some(Err(error))),
             (None, Ok(fresh)) => {
                 let (rules, files) = fresh.map_or_else(|| built_in(&settings.options), Ok)?;
-                proved(&rules, settings.dir.as_deref(), &exempt_rules)?;
+                let rules = Box::pin(proved(rules, settings.dir.as_deref(), &exempt_rules)).await?;
                 let mut tx = ChangeContext::new(&store, None).begin().await?;
                 keep(&mut tx, &rules, files).await?;
                 tx.commit().await?;
@@ -142,7 +143,8 @@ impl RulePacks {
             (None, Err(error)) => return Err(error),
         };
         let rules = Arc::new(ActiveRules::new(rules));
-        let packs = Self { store, rules, dirty, settings, exempt_rules, permit: Arc::default() };
+        let packs =
+            Self { store, rules, dirty, settings, exempt_rules, permit: Arc::default(), dry_runs: Arc::default() };
         packs.resume_canary(&[]).await?;
         match offer {
             Some(Ok(files)) => {
@@ -190,6 +192,7 @@ impl RulePacks {
             settings,
             exempt_rules: Vec::new(),
             permit: Arc::default(),
+            dry_runs: Arc::default(),
         }
     }
 
@@ -252,7 +255,7 @@ async fn replace_with_dir(
         None => (Path::new(BUILT_IN), built_in(&settings.options)?),
     };
     let refuse = |why| RulePackError::Replacement { dir: dir.display().to_string(), why };
-    proved(&rules, Some(dir), exempt_rules)?;
+    let rules = Box::pin(proved(rules, Some(dir), exempt_rules)).await?;
     let failing = failing_tests(&files).unwrap_or_else(|faults| faults);
     if !failing.is_empty() {
         return Err(refuse(format!("{} of their own tests fail:\n{}", failing.len(), failing.join("\n"))));
@@ -285,11 +288,18 @@ fn compiled_dir(dir: &Path, options: &LoadOptions) -> Result<Loaded, RulePackErr
 }
 
 /// Proves a pack that is activated without a proposal.
-fn proved(rules: &RuleSet, dir: Option<&Path>, exempt_rules: &[String]) -> Result<(), RulePackError> {
-    for warning in prove_for_start(rules, Baseline::FirstStart, dir, exempt_rules)? {
-        warn!("{warning}");
-    }
-    Ok(())
+async fn proved(rules: RuleSet, dir: Option<&Path>, exempt_rules: &[String]) -> Result<RuleSet, RulePackError> {
+    let dir = dir.unwrap_or(Path::new(BUILT_IN)).to_owned();
+    let shown_dir = dir.display().to_string();
+    let exempt_rules = exempt_rules.to_vec();
+    // A start has no other rules to fall back on, so it has no time limit.
+    let proving = offload_for(Duration::MAX, "proving the rules", move || {
+        for warning in prove_for_start(&rules, Baseline::FirstStart, Some(&dir), &exempt_rules)? {
+            warn!("{warning}");
+        }
+        Ok(rules)
+    });
+    proving.await.map_err(|faults| RulePackError::Faults { dir: shown_dir, faults })?
 }
 
 /// Returns warnings about what is not proved of the rules that a controller starts with. `dir` names them in errors.

@@ -91,6 +91,10 @@ impl ChangeLog {
         }
     }
 
+    pub(super) fn take_urgent(&self) -> BTreeSet<MachineId> {
+        self.changes().as_mut().map(|all| std::mem::take(&mut all.urgent)).unwrap_or_default()
+    }
+
     pub(super) fn take(&self) -> Option<Changes> {
         self.changes().replace(Changes::default())
     }

@@ -27,14 +27,16 @@ use super::{
     kept_answers::KeptAnswers,
     networks::Networks,
     pools::CachedPools,
+    recent_hosts::HostCursor,
+    rentals::Rented,
     stats::SiteStats,
 };
 use crate::{
     ambiguous_name::AmbiguousName,
-    ids::InstanceId,
+    ids::{InstanceId, VpcId},
     records::{
-        Address, AppliedReport, ExtensionService, HostRecord, IbPartition, MachineAddress, NamedItem, PoolId,
-        PoolUsage, Tenant,
+        Address, AppliedReport, ExtensionService, FormerRoute, HostRecord, IbPartition, MachineAddress, NamedItem,
+        PoolId, PoolUsage, PublicAddress, Tenant, VpcDns,
     },
     search::{KeyQuery, Query, Ranking},
 };
@@ -60,6 +62,12 @@ pub struct SiteCache {
     pub tenants: Collection<Tenant>,
     /// Images and SSH keys, by tenant.
     pub items: Collection<NamedItem>,
+    /// The name servers and domains of the VPCs that have their own, by id.
+    pub vpc_dns: Collection<VpcDns>,
+    /// Public addresses, by tenant.
+    pub public_addresses: Collection<PublicAddress>,
+    /// Routes of public addresses whose end is not confirmed, by DPU.
+    pub former_routes: Collection<FormerRoute>,
     /// API tokens.
     pub api_tokens: ApiTokens,
     /// Encoded answers to polls.
@@ -81,6 +89,11 @@ impl SiteCache {
 
     pub(super) fn write(&self) -> RwLockWriteGuard<'_, CachedHosts> {
         self.hosts.write().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Returns a VPC's own name servers and domain.
+    pub fn dns_of(&self, vpc: VpcId) -> VpcDns {
+        self.vpc_dns.get(&vpc.to_string()).pop().map(Arc::unwrap_or_clone).unwrap_or_default()
     }
 
     /// Differs after each change. It rises just before the change can be read.
@@ -251,6 +264,12 @@ impl SiteCache {
         self.read().instances.get(&id).cloned()
     }
 
+    /// Returns the host whose instance has a public address attached. This looks at all public addresses.
+    pub fn host_of_public_address(&self, address: IpAddr) -> Option<Arc<HostRecord>> {
+        let public = self.public_addresses.all().into_iter().find(|public| public.address == address)?;
+        self.host(&self.host_of_instance(public.instance?)?)
+    }
+
     /// The host whose instance holds an address.
     pub fn holder_of(&self, address: IpAddr) -> Option<Arc<HostRecord>> {
         self.host(&self.host_of_instance(self.address(address)?.owner.parse().ok()?)?)
@@ -260,6 +279,14 @@ impl SiteCache {
     pub fn hosts_using(&self, used: Used<'_>) -> Vec<Arc<HostRecord>> {
         let known = self.read();
         known.users.of(used).filter_map(|host| known.records.get(host).cloned()).collect()
+    }
+
+    /// Returns true if a tenant has a server with this name that is not being released.
+    pub fn has_server(&self, tenant: &str, name: &str) -> bool {
+        let known = self.read();
+        let hosts = known.users.of_server_name(tenant, name);
+        let mut servers = hosts.filter_map(|host| known.records.get(host)?.instance.as_ref());
+        servers.any(|one| one.tenant == tenant && one.metadata.name == name && one.deletion_requested_at.is_none())
     }
 
     /// The DPUs whose configurations may have changed since the last call; `None` at the first call, when any may have.
@@ -273,6 +300,27 @@ impl SiteCache {
             wide.extend(record.dpus.iter().map(|dpu| dpu.id.clone()));
         }
         Some(ChangedDpus { urgent: Vec::from_iter(changes.urgent), narrow: Vec::from_iter(changes.narrow), wide })
+    }
+
+    /// Returns the position after the last change of a host. Take it before you read the hosts.
+    pub fn host_cursor(&self) -> HostCursor {
+        self.read().recent.end()
+    }
+
+    /// Returns the hosts that were added, changed or deleted after `cursor`, once for each change. Returns `None` if there
+    /// were too many changes, or if the cursor is another cache's.
+    pub fn hosts_changed_since(&self, cursor: HostCursor) -> Option<Vec<MachineId>> {
+        self.read().recent.since(cursor)
+    }
+
+    /// Takes only the [urgent](ChangedDpus::urgent) ones among them, for the same consumer.
+    pub fn take_urgent_dpus(&self) -> Vec<MachineId> {
+        Vec::from_iter(self.changes.take_urgent())
+    }
+
+    /// Returns what a tenant rents.
+    pub fn rented_by(&self, tenant: &str) -> Rented {
+        self.read().rentals.of(tenant)
     }
 
     /// The counts of the site, with the DPUs that have reported since then.

@@ -258,11 +258,29 @@ pub struct TenantSettings {
     pub must_exist: bool,
     /// Calls that the credentials bound to one tenant may make together; those of ten seconds may come at once.
     pub calls_per_second: std::num::NonZeroU32,
+    /// Multiplies what a tenant's images and keys, its groups' rules and its instances may each take together.
+    pub storage_factor: std::num::NonZeroU8,
+    /// MiB that their changes may add to the audit log in a day, even at once; 0 for no limit.
+    pub audit_megabytes_per_day: u32,
+    /// Milliseconds of CPU time that those calls may take each second; those of 20 seconds may be taken at once.
+    pub cpu_millis_per_second: std::num::NonZeroU32,
+    /// A tenant may create tokens until it has this many valid ones. With 0, only operators manage tokens.
+    pub max_tokens: u8,
+    /// For how many days at most a token is valid that a tenant creates. No token is valid for more than 365.
+    pub max_token_days: std::num::NonZeroU16,
 }
 
 impl Default for TenantSettings {
     fn default() -> Self {
-        Self { must_exist: false, calls_per_second: std::num::NonZeroU32::MIN.saturating_add(49) }
+        Self {
+            must_exist: false,
+            storage_factor: std::num::NonZeroU8::MIN,
+            max_tokens: 0,
+            max_token_days: std::num::NonZeroU16::MIN.saturating_add(29),
+            calls_per_second: std::num::NonZeroU32::MIN.saturating_add(49),
+            audit_megabytes_per_day: 64,
+            cpu_millis_per_second: std::num::NonZeroU32::MIN.saturating_add(99),
+        }
     }
 }
 

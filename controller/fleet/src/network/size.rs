@@ -16,15 +16,18 @@ use super::{
     settings::{RoutingProfile, SiteNetwork},
 };
 use crate::{
-    ids::VpcPrefixId,
+    ids::{VpcId, VpcPrefixId},
     records::{
-        Instance, InstanceInterface, SecurityGroup, SecurityRule, TrafficAction, TrafficDirection, UpdateStage,
-        Virtualization, Vpc, VpcPrefix,
+        Instance, InstanceInterface, PublicAddress, SecurityGroup, SecurityRule, TrafficAction, TrafficDirection,
+        UpdateStage, Virtualization, Vpc, VpcPrefix,
     },
 };
 
 /// The rules that keep DHCP requests of both families off the overlay.
 const FLOOD_RULES: u64 = 2;
+
+/// Each public address adds up to one rule for each of its bits to the list of its port's sources.
+const PUBLIC_ADDRESS_RULES: u64 = 32 * PublicAddress::MAX_OF_INSTANCE as u64;
 
 /// A limit that a DPU's configuration exceeds. The text continues "would have".
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -73,16 +76,24 @@ type Shape = (Option<String>, Vec<(VpcPrefixId, bool, Option<Vec<IpNet>>)>);
 #[derive(Debug)]
 pub struct NetworkSizes<'a> {
     site: &'a SiteNetwork,
-    vpcs: &'a [&'a Vpc],
+    vpcs: HashMap<VpcId, &'a Vpc>,
     groups: &'a [&'a SecurityGroup],
     known: HashMap<Shape, Option<Excess>>,
+    reserved_rules: u64,
 }
 
 impl<'a> NetworkSizes<'a> {
     /// For instances whose VPCs, their peers, and security groups are among these.
     #[must_use]
     pub fn new(site: &'a SiteNetwork, vpcs: &'a [&'a Vpc], groups: &'a [&'a SecurityGroup]) -> Self {
-        Self { site, vpcs, groups, known: HashMap::new() }
+        let vpcs = vpcs.iter().map(|vpc| (vpc.id, *vpc)).collect();
+        Self { site, vpcs, groups, known: HashMap::new(), reserved_rules: 0 }
+    }
+
+    /// Also counts the rules for as many public addresses as an instance can have.
+    #[must_use]
+    pub fn with_public_addresses(self) -> Self {
+        Self { known: HashMap::new(), reserved_rules: PUBLIC_ADDRESS_RULES, ..self }
     }
 
     /// The largest excess on a DPU of an instance: now, after its requested update, or while it is released.
@@ -106,15 +117,16 @@ impl<'a> NetworkSizes<'a> {
             return known.clone();
         }
         let ports: Vec<Port<'_>> = interfaces.iter().filter_map(|one| self.port(instance, one)).collect();
-        let excess = excess_of(self.site, &ports);
+        let excess = excess_of(self.site, &ports, self.reserved_rules);
         self.known.insert(shape, excess.clone());
         excess
     }
 
     fn port(&self, instance: &Instance, interface: &InstanceInterface) -> Option<Port<'a>> {
-        let (site, vpc) = (self.site, *self.vpcs.iter().find(|vpc| vpc.id == interface.vpc)?);
+        let site = self.site;
+        let vpc = *self.vpcs.get(&interface.vpc)?;
         let nets = |vpc: &Vpc| vpc.live_prefixes().flat_map(VpcPrefix::nets).collect::<Vec<_>>();
-        let peers = self.vpcs.iter().copied().filter(|other| vpc.peers.contains(&other.id));
+        let peers = vpc.peers.iter().filter_map(|peer| self.vpcs.get(peer).copied());
         let profile = site.profile_of(vpc);
         let sources = other_sources(site, profile, interface.anycast_prefixes.as_deref());
         let walls = WallPrefixes {
@@ -144,7 +156,7 @@ impl SiteNetwork {
             other_sources: Some(other_sources(self, profile, None)),
             ..site_prefixes(self, self.virtualization)
         };
-        excess_of(self, &[Port { walls: walls.into(), group: None, profile, ipv6_link: None, is_admin: true }])
+        excess_of(self, &[Port { walls: walls.into(), group: None, profile, ipv6_link: None, is_admin: true }], 0)
     }
 }
 
@@ -213,7 +225,7 @@ fn groups_of<'a>(ports: &[Port<'a>], for_site_image: bool) -> Vec<Group<'a>> {
     groups
 }
 
-fn excess_of(site: &SiteNetwork, ports: &[Port<'_>]) -> Option<Excess> {
+fn excess_of(site: &SiteNetwork, ports: &[Port<'_>], reserved_rules: u64) -> Option<Excess> {
     let overrides = rule_set(&site.policy_overrides);
     let services: Vec<Match> = site.open_services().map(SecurityRule::packets).collect();
     let has_group = ports.iter().any(|port| port.group.is_some());
@@ -236,6 +248,7 @@ fn excess_of(site: &SiteNetwork, ports: &[Port<'_>]) -> Option<Excess> {
         // The agent counts both: before it renders, and while it does.
         most = most.max(declared + prefix_entries(site, ports, &services)).max(rendered);
     }
+    most += reserved_rules;
     (most > u64::from(MAX_RULES)).then_some(Excess { rules: most, limit: Limit::Dpu })
 }
 

@@ -23,7 +23,7 @@ use super::{
     host_filter::HostFilter,
     service::{MAX_WATCHERS, SiteService},
 };
-use crate::{access::Admission, api::call::site_status};
+use crate::{access::Admission, api::call::site_status, priority::run_apart};
 
 const INTERVAL: Duration = Duration::from_secs(1);
 
@@ -65,7 +65,7 @@ impl SiteService {
         let (sender, receiver) = mpsc::channel(1);
         let mut stop = self.stop.clone();
         let mut watcher = Watcher { service: self.clone(), caller, filter, seen: HashMap::new(), round: 0, sender };
-        tokio::spawn(async move {
+        tokio::spawn(run_apart(Box::pin(async move {
             let (_permit, sender) = (permit, watcher.sender.clone());
             tokio::select! {
                 Err(error) = watcher.run() => drop(sender.send_timeout(Err(site_status(error)), INTERVAL).await),
@@ -75,7 +75,7 @@ impl SiteService {
                 // If the sender is gone, this never ends the stream.
                 true = async { stop.wait_for(|stopped| *stopped).await.is_ok() } => {}
             }
-        });
+        })));
         Ok(Box::pin(ReceiverStream::new(receiver)))
     }
 }

@@ -11,9 +11,10 @@ use hyper::{
 use tonic::{Status, body::Body};
 
 use super::{FREE_BYTES, MAX_BODY_BYTES, buffer::Buffer, lists, room::Room};
+use crate::priority::CurrentShare;
 
 /// A flag for compression, and the message's length.
-const HEADER_BYTES: usize = 5;
+pub(crate) const HEADER_BYTES: usize = 5;
 
 /// The body of a call to `method`. It reads nothing until the service asks for it.
 pub(crate) fn bounded(body: Body, method: &Uri, room: Arc<Room>) -> Body {
@@ -36,7 +37,7 @@ async fn message(body: Body, method: Uri, room: Arc<Room>) -> Result<Bytes, Stat
         room.take(2 * framed.len() + lists, framed.len())?;
         Ok(Bytes::from(framed))
     };
-    tokio::task::spawn_blocking(examine).await.map_err(|error| Status::internal(error.to_string()))?
+    CurrentShare::get().compute(examine).await.map_err(|error| Status::internal(error.to_string()))?
 }
 
 /// The first message with its header. tonic would decode further ones, too, only to drop them.

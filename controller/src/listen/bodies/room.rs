@@ -10,6 +10,8 @@ use std::{
 
 use tonic::Status;
 
+use crate::priority::{SHORTEST_WAIT, retry_after};
+
 /// A call is large if its body has more bytes than the former, or takes more memory than the latter. Large calls leave
 /// a quarter of each limit to the others.
 const SMALL_BODY_BYTES: usize = 512 << 10;
@@ -41,7 +43,7 @@ pub(crate) struct Rooms(Arc<Mutex<HashMap<Account, usize>>>);
 impl Rooms {
     /// An empty room for one call. Without `client`, only the clientele's limit applies.
     pub(crate) fn open(&self, clientele: Clientele, client: Option<u64>) -> Room {
-        Room { rooms: self.clone(), clientele, client, held: AtomicUsize::new(0) }
+        Room { rooms: self.clone(), clientele, client, max_body_bytes: usize::MAX, held: AtomicUsize::new(0) }
     }
 
     fn taken(&self) -> MutexGuard<'_, HashMap<Account, usize>> {
@@ -55,6 +57,7 @@ pub(crate) struct Room {
     rooms: Rooms,
     clientele: Clientele,
     client: Option<u64>,
+    max_body_bytes: usize,
     held: AtomicUsize,
 }
 
@@ -62,6 +65,20 @@ pub(crate) struct Room {
 pub(crate) type RoomSlot = Arc<OnceLock<Arc<Room>>>;
 
 impl Room {
+    /// Sets a limit for the body that is lower than its service's.
+    pub(crate) fn limited_to(mut self, max_body_bytes: usize) -> Self {
+        self.max_body_bytes = max_body_bytes;
+        self
+    }
+
+    /// Refuses a body that is longer than its client may send.
+    pub(super) fn check_length(&self, body_bytes: usize) -> Result<(), Status> {
+        if body_bytes > self.max_body_bytes {
+            return Err(Status::out_of_range(format!("the body is larger than {} bytes", self.max_body_bytes)));
+        }
+        Ok(())
+    }
+
     /// Takes `bytes` more, for a body of `body_bytes`.
     pub(crate) fn take(&self, bytes: usize, body_bytes: usize) -> Result<(), Status> {
         let mut taken = self.rooms.taken();
@@ -70,7 +87,7 @@ impl Room {
             taken.get(&account).unwrap_or(&0) + bytes <= if is_small { limit } else { limit - limit / 4 }
         };
         if !self.accounts().all(fits) {
-            return Err(Status::resource_exhausted("too many large requests are in flight: try again later"));
+            return Err(retry_after(SHORTEST_WAIT, "too many large requests are in flight: try again later"));
         }
         for (account, _) in self.accounts() {
             *taken.entry(account).or_default() += bytes;

@@ -13,12 +13,14 @@ use tracing::{error, info, warn};
 use crate::{
     access::{Gatekeeper, Issuer, KeyReader},
     listen::TlsFiles,
+    priority::Lanes,
     serve::{
         boot_service,
         error::ServeError,
         health, identities,
         metrics_page::{self, OpenSources},
         open_site::{self, OpenSite},
+        own_address::with_own_address,
         sockets::listen,
         standby,
         stop::Stop,
@@ -37,6 +39,7 @@ pub(super) struct Process {
     pub(super) health_routes: Routes,
     pub(super) stop: Stop,
     pub(super) runner: Runner,
+    pub(super) lanes: Arc<Lanes>,
     pub(super) metrics_sources: OpenSources,
     /// The driver that reads the keys of the OIDC issuer, if the site has one.
     pub(super) key_reader: Option<KeyReader>,
@@ -57,6 +60,7 @@ pub(in crate::serve) async fn open(
     config: Config,
     stop: impl Future<Output = ()> + Send + 'static,
 ) -> Result<Option<Opened>, ServeError> {
+    let config = Box::pin(with_own_address(&config)).await?;
     let (gatekeeper, issuer) = identities::open(&config)?;
     let (verifier, key_reader) = identities::oidc(&config)?;
     let gatekeeper = gatekeeper.signing_in(verifier);
@@ -71,12 +75,13 @@ pub(in crate::serve) async fn open(
     let health_routes = Routes::new(health_service.max_decoding_message_size(MAX_NAME_MESSAGE_BYTES));
     let stop = stop_signal(stop, health.clone());
     let mut runner = Runner::default();
+    let lanes = Arc::new(Lanes::new(&config.tenants));
     let metrics_sources = OpenSources::default();
 
     let opening = open_site::open(&config);
     let (site, listener) = if config.standby {
         let (standby_listener, listener) = standby::listen_twice(&config).await?;
-        metrics_page::start(&mut runner, &config, &metrics_sources, tls.clone()).await?;
+        metrics_page::start(&mut runner, &config, &metrics_sources, &lanes, tls.clone()).await?;
         health::set_serving(&health, false).await;
         notify_ready("standby");
         match standby::until_open(opening, standby_listener, tls.clone(), health_routes.clone(), &stop).await? {
@@ -88,7 +93,7 @@ pub(in crate::serve) async fn open(
         let site = opening.await?;
         (site, listen(config.listen).await?)
     };
-    let process = Process { config, tls, health, health_routes, stop, runner, metrics_sources, key_reader };
+    let process = Process { config, tls, health, health_routes, stop, runner, lanes, metrics_sources, key_reader };
     Ok(Some(Opened { process, site, listener, gatekeeper, issuer }))
 }
 

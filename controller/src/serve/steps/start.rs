@@ -28,8 +28,10 @@ use super::{
     open::{MAX_NAME_MESSAGE_BYTES, Process, notify_ready},
 };
 use crate::{
+    access::Order,
     api::add_services,
     listen::{TlsFiles, accept, serve_grpc},
+    priority::{Class, run_apart},
     rest::gateway,
     serve::{
         development::{Addresses, Development},
@@ -63,20 +65,26 @@ pub(in crate::serve) struct Started {
 pub(in crate::serve) async fn start(built: Built, development: Option<Development>) -> Result<Started, ServeError> {
     built.process.metrics_sources.get_or_init(|| built.metrics_sources());
     let Built { process, site, lock, workers, listener, api, page, boot, boot_metrics } = built;
-    let Process { config, tls, health, health_routes, stop, mut runner, metrics_sources, key_reader } = process;
+    let Process { config, tls, health, health_routes, stop, mut runner, lanes, metrics_sources, key_reader } = process;
     let store = site.store().clone();
 
     // A standby serves metrics already. Others bind only now: the controller that they waited for may have had the address.
     let metrics = if config.standby {
         None
     } else {
-        metrics_page::start(&mut runner, &config, &metrics_sources, tls.clone()).await?
+        metrics_page::start(&mut runner, &config, &metrics_sources, &lanes, tls.clone()).await?
     };
     let addresses = Addresses { grpc: api.address, page: page.as_ref().map(|page| page.entrance.address), metrics };
-    let server = api_server(listener, api.clone(), health_routes, tls.clone(), store.lead().clone(), stop.clone())?;
+    let order = Order(Arc::clone(&lanes));
+    let server =
+        api_server(listener, api.clone(), order, health_routes, tls.clone(), store.lead().clone(), stop.clone())?;
     if let Some(page) = page {
         let packs = Arc::clone(site.packs());
-        page.start(&mut runner, PageSources::new(&config, api.operator, api.forge, store.clone(), packs));
+        page.start(
+            &mut runner,
+            lanes.share(&Class::Viewers),
+            PageSources::new(&config, api.operator, api.forge, store.clone(), packs),
+        );
     }
     if let Some(boot) = boot {
         boot.start(&mut runner, &site, boot_metrics);
@@ -93,7 +101,7 @@ pub(in crate::serve) async fn start(built: Built, development: Option<Developmen
     let mut drivers = of_site.into_list();
     drivers.extend(of_daemon(&site, &health, tls, workers.notifier, key_reader));
     for driver in drivers {
-        runner.start(driver);
+        runner.start_within(driver, run_apart);
     }
     let reconciler_entry = runner.board().entry("hosts");
 
@@ -121,10 +129,11 @@ pub(in crate::serve) async fn start(built: Built, development: Option<Developmen
 }
 
 /// Begins to accept connections, and returns the future that answers them. Each call is counted, then admitted by the
-/// gatekeeper, and then refused unless this controller leads. Calls of the HTTP API take the same way.
+/// gatekeeper, refused unless this controller leads, and served in its order. Calls of the HTTP API take the same way.
 fn api_server(
     listener: TcpListener,
     api: Api,
+    order: Order,
     health_routes: Routes,
     tls: Option<Arc<TlsFiles>>,
     lead: LeaderLease,
@@ -134,7 +143,12 @@ fn api_server(
     let incoming = accept(listener, tls.clone(), Arc::new(move |peer| admission.is_operator(peer)));
     let routes = health_routes.add_service(reflection()?.max_decoding_message_size(MAX_NAME_MESSAGE_BYTES));
     let routes = add_services(routes, api.forge, api.operator).prepare();
-    let service = ServiceBuilder::new().layer(api.calls).layer(api.gatekeeper).layer(OnlyLeader(lead)).service(routes);
+    let service = ServiceBuilder::new()
+        .layer(api.calls)
+        .layer(api.gatekeeper)
+        .layer(OnlyLeader(lead))
+        .layer(order)
+        .service(routes);
     let http_api = gateway(service.clone(), tls.as_deref());
     Ok(Box::pin(serve_grpc(incoming, service, http_api, async move { stop.requested().await })))
 }

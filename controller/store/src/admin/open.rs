@@ -118,11 +118,13 @@ impl Store {
             credentials: Arc::default(),
             cache: Arc::default(),
             queue: Arc::default(),
+            places: Arc::default(),
             in_use: Arc::default(),
             load: Arc::default(),
             lead: LeaderLease::default(),
             pause: Arc::default(),
             notes: Arc::default(),
+            usage_clock: Arc::default(),
         }
     }
 }

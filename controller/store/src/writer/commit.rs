@@ -1,14 +1,15 @@
 //! Gives writers their turns in a commit group, and commits it.
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
-use tokio::sync::OwnedMutexGuard;
+use tokio::{sync::OwnedMutexGuard, time::timeout};
 use types::Timestamp;
 
 use super::{
     commit_group::{CommitGroup, Finished, WritePermit},
     handle::Store,
     in_use::Changes,
+    priority::Priority,
     touched::{Parts, Touched},
     tx::{Tx, TxConnection, WriterGuard},
 };
@@ -20,6 +21,9 @@ use crate::{
 
 const BEGINNING: &str = "starting a transaction";
 
+/// A caller waits so long for a place in the queue, mostly behind its own calls.
+const PLACE_TIMEOUT: Duration = Duration::from_secs(60);
+
 impl Store {
     /// Waits for this process's other writers, and commits what they have finished.
     pub(crate) async fn write_permit(&self) -> Result<WritePermit> {
@@ -28,19 +32,25 @@ impl Store {
     }
 
     async fn next_permit(&self) -> Result<WritePermit> {
-        let permit = tokio::time::timeout(TIMEOUT, Arc::clone(&self.queue).lock_owned()).await;
-        permit.map_err(|_| failed(BEGINNING)(sqlx::Error::PoolTimedOut))
+        let busy = |_| failed(BEGINNING)(sqlx::Error::PoolTimedOut);
+        let place = timeout(PLACE_TIMEOUT, self.places.take(Priority::current())).await.map_err(busy)?;
+        timeout(TIMEOUT, self.places.turn(place, &self.queue)).await.map_err(busy)
     }
 
     /// A place in the transaction of the writers before, or in a new one, always if it has to be `alone`. If that takes
     /// statements, they run in a task of their own: a caller that goes away must not leave a transaction that nobody ends.
     pub(crate) async fn guard(&self, alone: bool) -> Result<WriterGuard> {
         let permit = self.next_permit().await?;
+        let is_cut_off = Priority::current() == Priority::CutOff;
+        let would_delay_cut_off = !is_cut_off && permit.as_ref().is_some_and(|group| group.has_cut_off);
+        let alone = alone || would_delay_cut_off;
         let is_ready = permit.as_ref().is_some_and(|group| !alone && group.has_room() && group.connection.is_clean());
         let store = self.clone();
         let guard = Box::pin(async move { store.join_group(permit, alone).await });
         let guard = if is_ready { Ok(guard.await) } else { tokio::spawn(guard).await };
-        guard.unwrap_or_else(|error| Err(StoreError::Failed { doing: BEGINNING, fault: error.to_string() }))
+        let mut guard = guard.map_err(|error| StoreError::Failed { doing: BEGINNING, fault: error.to_string() })??;
+        guard.group.has_cut_off |= is_cut_off;
+        Ok(guard)
     }
 
     async fn join_group(&self, mut permit: WritePermit, alone: bool) -> Result<WriterGuard> {
@@ -76,6 +86,8 @@ impl Store {
             connection: SharedTransaction::new(begun, AnswerWatch::of(&self.writers), &self.load),
             cache,
             is_awaited: false,
+            has_changes: false,
+            has_cut_off: false,
         })
     }
 
@@ -109,6 +121,7 @@ impl Store {
         let former_logins = std::mem::take(&mut group.finished.former_logins);
         let cache = Arc::clone(&group.cache);
         let changes_work = group.finished.changes_work;
+        let has_changes = group.has_changes;
         let mut refused = BTreeMap::new();
         let done = async {
             self.writing.still_there()?;
@@ -137,7 +150,10 @@ impl Store {
             tests::die_if_told("after the commit");
             Ok::<_, StoreError>((changed, rows))
         };
-        match self.writing.noted(done.await) {
+        let done = done.await;
+        // A commit without changes succeeds on a full disk, too.
+        let done = if has_changes { self.writing.noted(done) } else { self.writing.noted_if_failed(done) };
+        match done {
             Ok((changed, rows)) => {
                 rows.publish(&cache);
                 // The former records are freed where no writer waits for that.
@@ -165,10 +181,30 @@ impl Tx {
     /// # Errors
     /// If the database fails; then nothing was written. [`StoreError::Gone`] if the database's file was removed.
     pub async fn commit(mut self) -> Result<()> {
+        self.admit_changes()?;
         let act = self.record_audit_event().await?;
+        if let Some(store) = self.store() {
+            store.writing.count_change();
+        }
         self.confirm().await?;
         if let Some(what) = act {
             tracing::info!(what, "the site was changed");
+        }
+        Ok(())
+    }
+
+    /// Commits the store's own notes, which are no change of the site.
+    pub(crate) async fn commit_notes(mut self) -> Result<()> {
+        self.admit_changes()?;
+        self.confirm().await
+    }
+
+    /// Refuses a writer for whose changes the disk has no room.
+    fn admit_changes(&mut self) -> Result<()> {
+        if let TxConnection::Shared(guard) = &mut self.inner {
+            let writing = &guard.store.writing;
+            writing.noted_if_failed(writing.disk.admit(self.reserve))?;
+            guard.group.has_changes = true;
         }
         Ok(())
     }

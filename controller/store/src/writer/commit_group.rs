@@ -32,8 +32,12 @@ pub(crate) struct CommitGroup {
     pub(super) held: Vec<Vec<PoolChange>>,
     pub(super) connection: Box<SharedTransaction>,
     pub(super) cache: Arc<CacheWriter>,
+    /// False if all its writers have only confirmed what they read.
+    pub(super) has_changes: bool,
     /// Whether somebody queues to commit it.
     pub(super) is_awaited: bool,
+    /// Whether a cut-off has joined it. Its commit then waits for no other kind of writer.
+    pub(super) has_cut_off: bool,
 }
 
 impl CommitGroup {

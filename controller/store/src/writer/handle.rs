@@ -7,7 +7,8 @@ use fleet::CacheWriter;
 use sqlx::{AnyPool, any::AnyConnectOptions};
 
 use super::{
-    commit_group::WriterQueue, in_use::InUse, lease::LeaderLease, pause::Pause, site_notes::SiteNotes, writing::Writing,
+    commit_group::WriterQueue, in_use::InUse, lease::LeaderLease, pause::Pause, priority::Places,
+    site_notes::SiteNotes, writing::Writing,
 };
 use crate::{
     error::{Result, StoreError, failed},
@@ -31,11 +32,14 @@ pub struct Store {
     /// `None` until it is needed.
     pub(crate) cache: Arc<ArcSwapOption<CacheWriter>>,
     pub(crate) queue: WriterQueue,
+    pub(crate) places: Arc<Places>,
     pub(crate) in_use: Arc<InUse>,
     pub(crate) load: Arc<DatabaseLoad>,
     pub(crate) lead: LeaderLease,
     pub(crate) pause: Arc<Pause>,
     pub(crate) notes: Arc<std::sync::Mutex<SiteNotes>>,
+    /// `None` unless a controller has started it.
+    pub(crate) usage_clock: Arc<std::sync::Mutex<Option<fleet::UsageClock>>>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

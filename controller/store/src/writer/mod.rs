@@ -7,15 +7,18 @@
 //!
 //! The statements are methods of [`Tx`] in `tables`.
 
+mod audit_budget;
 mod author;
 mod begin;
 mod cached_table;
 mod commit;
 mod commit_group;
+mod disk;
 mod handle;
 mod in_use;
 mod lease;
 mod pause;
+mod priority;
 mod publish;
 mod site_notes;
 mod touched;
@@ -23,13 +26,16 @@ mod tracking;
 mod tx;
 mod writing;
 
+pub use audit_budget::AuditBudgets;
 pub use author::Author;
 pub(crate) use begin::BEGIN_ON_SERVER;
 pub(crate) use cached_table::{AnyCachedTable, CachedTable};
+pub use disk::{Disk, Reserve};
 pub(crate) use handle::{Backend, file_of, text, without_password};
 pub use handle::{Replica, Store};
 pub(crate) use in_use::{Item, Ranges, Space, address_of, bits, count, next_free, set};
 pub use lease::LeaderLease;
+pub use priority::Priority;
 pub(crate) use publish::stored;
 pub(crate) use site_notes::SiteNotes;
 pub(crate) use touched::Parts;

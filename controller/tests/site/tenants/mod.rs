@@ -1,12 +1,20 @@
 //! Tenants with credentials of their own, through the HTTP API of a controller that asks for credentials.
 
+mod belongings;
+mod bounds;
 mod capacity;
+mod disk;
 mod errors;
+mod order;
+mod public_addresses;
 mod records;
 mod released_calls;
 mod scope;
+mod second_day;
 mod servers;
 mod sign_in;
+mod tokens;
+mod vpcs;
 
 use std::fs;
 
@@ -66,8 +74,11 @@ impl Client {
         let response = self.send(line, body, &[]).await;
         let status = response.status().as_u16();
         let answer: Value = serde_json::from_str(&response.text().await.unwrap()).unwrap_or_default();
-        if status >= 400 && answer["reason"].is_string() {
-            assert_field_fits_message(&answer);
+        if status >= 400 {
+            assert!(answer["reason"].is_string(), "{line}: {answer}");
+            if answer["field"].is_string() || names_fields(line) {
+                assert_field_fits_message(&answer);
+            }
         }
         (status, answer)
     }
@@ -100,6 +111,13 @@ impl Client {
     }
 }
 
+/// Returns true for the calls whose errors have a `field`.
+fn names_fields(line: &str) -> bool {
+    let collection = line.split([' ', '/', '?']).nth(1).unwrap();
+    ["tenants", "servers", "images", "ssh-keys", "usage", "instance-types", "public-addresses"].contains(&collection)
+        || line.starts_with("PATCH security-groups")
+}
+
 /// Fails if a refusal's message begins with a field that its `field` lacks, as when a `DetailedError` has been an `OpError`
 /// on its way.
 fn assert_field_fits_message(refusal: &Value) {
@@ -121,6 +139,11 @@ impl Market {
 
     /// `tenants` are lines for that table of the settings, and further tables.
     async fn with(database: &Database, tenants: &str) -> Self {
+        Box::pin(Self::with_pools(database, tenants, "")).await
+    }
+
+    /// `pools` is a line for the site file's `network`.
+    async fn with_pools(database: &Database, tenants: &str, pools: &str) -> Self {
         let (dir, ca) = (testbed::test_dir(), Signer::new("site-ca"));
         let metrics = testbed::reserved_address().unwrap();
         let settings = format!(
@@ -130,11 +153,12 @@ impl Market {
         );
         let mut config = config_of(dir.path(), HOSTS.len(), &settings);
         config.metrics_listen = Some(metrics);
-        if !database.url.starts_with("sqlite:") {
+        if !database.goes_with_value() {
             config.database = database.url.clone();
         }
         let mut text =
             site_text(HOSTS.len()).replace("hosts:\n", "infiniband: {pkey_pool: {first: 16, last: 64}}\nhosts:\n");
+        text = text.replace("  domain:", &format!("{pools}  domain:"));
         for (n, (rack, kind)) in (1..).zip(HOSTS) {
             text =
                 text.replace(&format!("host-{n}\n"), &format!("host-{n}\n  rack: {rack}\n  instance_type: {kind}\n"));

@@ -10,6 +10,7 @@ use fleet::{
 use proto::forge;
 use store::Tx;
 
+use super::precount::{Overflow, Precount};
 use crate::ops::{
     context::Operations,
     detailed_error::{DetailedError, FieldFault, field_error, invalid_field, invalid_fields},
@@ -57,6 +58,35 @@ impl Operations {
     /// Refuses a change of VPCs or groups, made in `tx`, that takes a DPU of one of these instances past a limit, or
     /// further past it. `field` names the change in the error.
     pub(super) async fn check_change(&self, tx: &mut Tx, field: &str, users: &[Instance]) -> Result<(), DetailedError> {
+        Box::pin(self.check_public_users(tx, field, users)).await?;
+        self.check_sizes(tx, field, users).await
+    }
+
+    /// [`Self::check_change`] for the users of a security group. It does not count again what `precount` has.
+    pub(super) async fn check_group_change(
+        &self,
+        tx: &mut Tx,
+        group: &str,
+        precount: Option<&Precount>,
+    ) -> Result<(), DetailedError> {
+        let Some(site) = &self.rollouts.network() else { return Ok(()) };
+        let field = "rules";
+        let mut users = tx.instances_using(Used::Group(group)).await?;
+        for vpc in tx.vpcs_with_group(group).await? {
+            users.extend(tx.instances_using(Used::Vpc(vpc.id)).await?);
+        }
+        Box::pin(self.check_public_users(tx, field, &users)).await?;
+        if let Some(precount) = precount {
+            let passed: Vec<_> = users.extract_if(.., |user| precount.has_passed(user)).collect();
+            let (vpcs, groups) = tx.networks_of(&passed).await?;
+            if !precount.holds_for(site, &vpcs, &groups) {
+                users.extend(passed);
+            }
+        }
+        self.check_sizes(tx, field, &users).await
+    }
+
+    async fn check_sizes(&self, tx: &mut Tx, field: &str, users: &[Instance]) -> Result<(), DetailedError> {
         let Some(site) = &self.rollouts.network() else { return Ok(()) };
         for (instance, excess) in excesses(tx, site, users).await? {
             let before = self.store.cached_now().and_then(|cache| {
@@ -65,12 +95,7 @@ impl Operations {
                 NetworkSizes::new(site, &vpcs, &groups).excess(instance)
             });
             if before.is_none_or(|before| before.rules < excess.rules) {
-                let id = instance.id;
-                return Err(field_error(
-                    OpError::FailedPrecondition,
-                    field,
-                    format!("a DPU of instance {id} would have {excess}"),
-                ));
+                return Err(overflow_error(field, Overflow { instance: instance.id, excess }));
             }
         }
         Ok(())
@@ -113,6 +138,10 @@ async fn excesses<'a>(
     let (vpcs, groups) = (Vec::from_iter(&vpcs), Vec::from_iter(&groups));
     let mut sizes = NetworkSizes::new(site, &vpcs, &groups);
     Ok(instances.iter().filter_map(|instance| Some((instance, sizes.excess(instance)?))).collect())
+}
+
+pub(super) fn overflow_error(field: &str, Overflow { instance, excess }: Overflow) -> DetailedError {
+    field_error(OpError::FailedPrecondition, field, format!("a DPU of instance {instance} would have {excess}"))
 }
 
 fn invalid_interfaces(faults: Vec<InterfaceFault>) -> DetailedError {

@@ -2,6 +2,9 @@
 
 mod addresses;
 pub(super) mod limits;
+mod precount;
+mod public_ports;
 mod reach;
 pub(super) mod security_group;
 pub(super) mod vpc;
+mod vpc_update;

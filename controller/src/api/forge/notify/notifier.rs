@@ -62,21 +62,29 @@ impl Notifier {
 
     /// Takes the site's changes, and sends the notifications that the time since the last turn allows.
     pub fn turn(&self, elapsed: Duration) {
-        let Shared { store, streams, queue, was_paused, queued, sent_urgent, .. } = &*self.0;
+        let Shared { store, streams, queue, was_paused, queued, .. } = &*self.0;
         // The next call that needs the cache fills it.
         let Some(cache) = store.cached_now() else { return };
         let (changed, paused) = (cache.take_changed_dpus(), store.paused_since().is_some());
         let all_changed = was_paused.swap(paused, Ordering::Relaxed) != paused || changed.is_none();
         let changed = changed.unwrap_or_default();
-        for dpu in &changed.urgent {
-            if self.notify_if_changed(&cache, dpu) {
-                sent_urgent.inc();
-            }
-        }
+        self.notify_urgent(&cache, &changed.urgent);
         let mut queue = lock(queue);
         queue.add(changed.narrow, if all_changed { streams.dpus() } else { changed.wide });
-        queue.turn(elapsed, |dpu| self.notify_if_changed(&cache, dpu));
+        queue.turn(elapsed, |dpu| {
+            // With large configurations a turn takes long, and a quarantine does not wait for its end.
+            self.notify_urgent(&cache, &cache.take_urgent_dpus());
+            self.notify_if_changed(&cache, dpu)
+        });
         queued.set(i64::try_from(queue.waiting()).unwrap_or(i64::MAX));
+    }
+
+    fn notify_urgent(&self, cache: &SiteCache, dpus: &[MachineId]) {
+        for dpu in dpus {
+            if self.notify_if_changed(cache, dpu) {
+                self.0.sent_urgent.inc();
+            }
+        }
     }
 
     fn notify_if_changed(&self, cache: &SiteCache, dpu: &MachineId) -> bool {

@@ -11,7 +11,10 @@ use proto::MachineId;
 /// The rate limit saves up for this long, so that a late turn catches up but a quiet hour allows no burst.
 const MAX_CREDIT: Duration = Duration::from_millis(200);
 
-/// Limit for the comparisons of one turn, which keep a thread from serving calls.
+/// A DPU of a wide change goes next after so many of narrow ones, so that it does not starve.
+const MAX_NARROW_IN_ROW: usize = 7;
+
+/// Limit for the comparisons of one turn, during which no further narrow change is queued.
 const MAX_COMPARISONS: usize = 1_000;
 
 /// DPUs in the order of their arrival, each once.
@@ -38,6 +41,7 @@ impl Fifo {
 pub(super) struct Queue {
     narrow: Fifo,
     wide: Fifo,
+    narrow_in_row: usize,
     /// The credit that one notification uses.
     cost: Duration,
     credit: Duration,
@@ -46,7 +50,7 @@ pub(super) struct Queue {
 impl Queue {
     pub(super) fn new(per_second: NonZeroU32) -> Self {
         let cost = Duration::from_secs(1) / per_second.get();
-        Self { narrow: Fifo::default(), wide: Fifo::default(), cost, credit: Duration::ZERO }
+        Self { narrow: Fifo::default(), wide: Fifo::default(), narrow_in_row: 0, cost, credit: Duration::ZERO }
     }
 
     pub(super) fn add(&mut self, narrow: Vec<MachineId>, wide: Vec<MachineId>) {
@@ -58,12 +62,23 @@ impl Queue {
         self.narrow.order.len() + self.wide.order.len()
     }
 
+    fn next(&mut self) -> Option<MachineId> {
+        if self.narrow_in_row < MAX_NARROW_IN_ROW
+            && let Some(dpu) = self.narrow.pop()
+        {
+            self.narrow_in_row += 1;
+            return Some(dpu);
+        }
+        self.narrow_in_row = 0;
+        self.wide.pop().or_else(|| self.narrow.pop())
+    }
+
     /// Hands DPUs to `notify` as far as the time since the last turn allows. Only those count for which it returns true.
     pub(super) fn turn(&mut self, elapsed: Duration, mut notify: impl FnMut(&MachineId) -> bool) {
         self.credit = self.credit.saturating_add(elapsed).min(MAX_CREDIT + self.cost);
         for _ in 0..MAX_COMPARISONS {
             let Some(left) = self.credit.checked_sub(self.cost) else { return };
-            let Some(dpu) = self.narrow.pop().or_else(|| self.wide.pop()) else { return };
+            let Some(dpu) = self.next() else { return };
             if notify(&dpu) {
                 self.credit = left;
             }
@@ -100,6 +115,13 @@ mod tests {
         queue.add(dpus(200..202), Vec::new());
         assert_eq!(notified(&mut queue, 50), [dpus(200..202), dpus(6..9)].concat());
         assert_eq!(notified(&mut queue, 3_600_000).len(), 21, "a long pause allows no large burst");
+    }
+
+    #[test]
+    fn narrow_changes_do_not_starve_a_wide_one() {
+        let mut queue = Queue::new(NonZeroU32::new(100).unwrap());
+        queue.add(dpus(1..100), dpus(200..202));
+        assert_eq!(notified(&mut queue, 100), [dpus(1..8), dpus(200..201), dpus(8..10)].concat());
     }
 
     #[test]
