@@ -9,7 +9,7 @@ const TABLE: &str = include_str!("wire.tsv");
 /// Packages that others speak, too. `site` is this product's own.
 const DEPLOYED: [&str; 4] = ["forge", "common", "health", "machine_discovery"];
 /// What this product adds to them, in the table's notation.
-const ADDED: [&str; 27] = [
+const ADDED: [&str; 28] = [
     "field forge.ManagedHostNetworkStatusRequest 10000 page_size uint32 implicit",
     "field forge.ManagedHostNetworkStatusRequest 10001 page_token string implicit",
     "field forge.ManagedHostNetworkStatusResponse 10000 next_page_token string implicit",
@@ -20,6 +20,7 @@ const ADDED: [&str; 27] = [
     "field forge.ManagedHostNetworkConfigResponse 20003 servers forge.SiteServers optional",
     "field forge.FlatInterfaceConfig 10001 boot_service_url string implicit",
     "field forge.FlatInterfaceConfig 10002 own_source_only bool implicit",
+    "field forge.FlatInterfaceConfig 10003 public_addresses string repeated",
     "field forge.MachineDiscoveryInfo 10000 machine_id common.MachineId message",
     "field machine_discovery.DiscoveryInfo 10000 inventory hardware.Inventory message",
     "field forge.MachineCleanupInfo 10000 wipe hardware.WipeReport message",
@@ -58,6 +59,7 @@ const HOLDINGS: &[&str] = &[
     "field forge.DpuHoldings 6 peer_vnis uint32 repeated",
     "field forge.DpuHoldings 7 peer_prefixes string repeated",
     "field forge.DpuHoldings 8 unchanged_since string implicit",
+    "field forge.DpuHoldings 9 public_addresses string repeated",
 ];
 /// What this product adds to make DPUs poll at once.
 const NOTIFICATIONS: &[&str] = &[
@@ -161,10 +163,15 @@ const ROLLOUTS: &[&str] = &[
     "field forge.RunningSoftware 8 takes_ntp_servers bool implicit",
     "field forge.RunningSoftware 9 takes_controllers bool implicit",
     "field forge.RunningSoftware 10 controller_error string implicit",
+    "field forge.RunningSoftware 11 routes_public_bridged bool implicit",
+    "field forge.RunningSoftware 12 routes_public_routed bool implicit",
+    "field forge.RunningSoftware 13 takes_vpc_nameservers bool implicit",
     "message forge.SiteServers",
     "field forge.SiteServers 1 nameservers string repeated",
     "field forge.SiteServers 2 ntp_servers string repeated",
     "field forge.SiteServers 3 controllers string repeated",
+    "field forge.SiteServers 4 vpc_nameservers string repeated",
+    "field forge.SiteServers 5 public_pools string repeated",
 ];
 /// A deployed call that the table lacks. Names and numbers are known; the types are inferred.
 const POWER: &[&str] = &[
@@ -245,6 +252,9 @@ const ADDED_FOR_INFINIBAND: &[&str] = &[
     "rpc forge.Forge GetFabricConfig fabric.FabricConfigRequest fabric.FabricConfig",
     "rpc forge.Forge RecordFabricStatus fabric.FabricStatus google.protobuf.Empty",
     "field forge.InstanceInfinibandConfig 10000 all_ports_partition_id common.IBPartitionId message",
+    "field forge.IBPartitionSearchFilter 10000 page_size uint32 implicit",
+    "field forge.IBPartitionSearchFilter 10001 page_token string implicit",
+    "field forge.IBPartitionIdList 10000 next_page_token string implicit",
     "field machine_discovery.InfinibandInterface 10000 port uint32 implicit",
     "field machine_discovery.InfinibandInterface 10001 is_down bool implicit",
 ];

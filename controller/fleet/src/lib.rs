@@ -30,8 +30,8 @@ pub mod validation;
 
 pub use ambiguous_name::AmbiguousName;
 pub use cache::{
-    ApiTokens, CacheWriter, ChangedDpus, Collection, DueBatches, Networks, PoolChange, RackReports, SiteCache,
-    SiteStats, SiteUpdate, UnknownHost, Used, used_by,
+    ApiTokens, CacheWriter, ChangedDpus, Collection, DueBatches, HostCursor, Networks, PoolChange, RackReports, Rented,
+    SiteCache, SiteStats, SiteUpdate, UnknownHost, Used, used_by,
 };
 pub use config::{
     Access, BmcAccess, Boot, Config, ConfigError, DATABASE_VARIABLE, Firmware, Instances, IssuerFiles, Log, LogFormat,
@@ -53,7 +53,9 @@ pub use records::{
     WorkOrder, WorkResult, addresses_of, addresses_of_host,
 };
 pub use records::{ApiToken, IbPartition, ItemContent, NamedItem, Tenant, TokenRole, Usage};
-pub use records::{ClientKind, Lease};
+pub use records::{AttachedAddresses, FormerRoute, PublicAddress};
+pub use records::{ClientKind, Lease, VpcDns};
+pub use records::{ClockReading, Skew, UsageClock};
 pub use records::{DatabaseTrust, Found, SYSTEM_DISK, TypedFinding, UnreadableFinding};
 pub use records::{Holding, Holdings, HoldingsTable, SinceBackup};
 pub use records::{ImageUrl, InstallSource, InstallStage, Installation, disk_label_choice};

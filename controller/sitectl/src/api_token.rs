@@ -36,6 +36,9 @@ pub(crate) enum TokenCommand {
         /// How long it is valid, up to 365d; 30d by default
         #[arg(long = "for", value_name = "TIME", value_parser = duration)]
         valid: Option<Duration>,
+        /// For a tenant: the new token can create tokens that expire after it, and so can replace itself
+        #[arg(long)]
+        renewable: bool,
     },
     /// Lists the tokens, with their expiry and last use
     List,
@@ -44,7 +47,7 @@ pub(crate) enum TokenCommand {
         /// Their names
         #[arg(required_unless_present = "all")]
         names: Vec<String>,
-        /// Confirms all suspended tokens; first revoke those that were revoked after the copy was made
+        /// Confirms all but those that tenants manage; first revoke those that were revoked after the copy was made
         #[arg(long, conflicts_with = "names")]
         all: bool,
     },
@@ -58,17 +61,22 @@ pub(crate) enum TokenCommand {
 pub(crate) async fn run(command: TokenCommand, mut controller: Controller, format: Format) -> Result<String, Failure> {
     let failure = controller.failure();
     match command {
-        TokenCommand::Create { name, role, actions, tenant, valid } => {
+        TokenCommand::Create { name, role, actions, tenant, valid, renewable } => {
             let (role, tenant) = (role.unwrap_or_else(|| TokenRole::Tenant.to_string()), tenant.unwrap_or_default());
             // An older controller would ignore the tenant, and create a token for all.
             if !tenant.is_empty() {
-                controller.site.get_tenant(TenantRef { tenant: tenant.clone() }).await.map_err(&failure)?;
+                controller
+                    .site
+                    .get_tenant(TenantRef { tenant: tenant.clone(), ..Default::default() })
+                    .await
+                    .map_err(&failure)?;
             }
             let request = CreateApiTokenRequest {
                 name,
                 role,
                 actions,
                 tenant,
+                renewable,
                 valid_seconds: valid.unwrap_or_default().as_secs(),
             };
             let answer = controller.site.create_api_token(request).await.map_err(failure)?.into_inner();
@@ -92,9 +100,19 @@ pub(crate) async fn run(command: TokenCommand, mut controller: Controller, forma
         }
         TokenCommand::Confirm { names, all } => {
             let request = ConfirmApiTokensRequest { names, all };
-            let answer = controller.site.confirm_api_tokens(request).await.map_err(failure)?.into_inner();
+            let answer = controller.site.confirm_api_tokens(request).await.map_err(&failure)?.into_inner();
+            let mut left = 0;
+            if all {
+                let listed = controller.site.list_api_tokens(ListApiTokensRequest::default()).await.map_err(failure)?;
+                left = listed.get_ref().tokens.iter().filter(|token| token.suspended && !token.expired).count();
+            }
+            if left > 0 {
+                crate::terminal::warn(&format!(
+                    "{left} of tenants' tokens stay suspended: ask the tenants which to confirm by name"
+                ));
+            }
             format.answer(&answer, |answer| {
-                if answer.names.is_empty() {
+                if answer.names.is_empty() && left == 0 {
                     return "none of the tokens is suspended".to_owned();
                 }
                 answer.names.iter().map(|name| format!("token {name} works again")).collect::<Vec<_>>().join("\n")

@@ -4,9 +4,9 @@ use proto::tenants::{Image, NamedRef, SshKey, TenantRef};
 
 use crate::{
     arguments::OfTenant,
-    connect::Controller,
+    connect::{Controller, heeded},
     failure::Failure,
-    instance::{Sum, checksum, keys_of},
+    instance::{Sum, checksum, disk, keys_of, read_image_ca},
     output::{Format, table},
 };
 
@@ -25,6 +25,12 @@ pub(crate) enum ImageCommand {
         /// SHA-512 of its file, in the same forms
         #[arg(long, value_name = "HEX|FILE")]
         sha512: Option<String>,
+        /// Certificate (PEM) of a private CA that the image's server has
+        #[arg(long, value_name = "FILE")]
+        image_ca: Option<String>,
+        /// Disk for the system: `serial=…`, `model=…`, `size=480GB`, or `any`
+        #[arg(long, value_name = "KEY=VALUE", value_parser = disk)]
+        disk: Option<String>,
         #[command(flatten)]
         of: OfTenant,
     },
@@ -68,7 +74,7 @@ pub(crate) async fn image(
 ) -> Result<String, Failure> {
     let (failure, site) = (controller.failure(), &mut controller.site);
     match command {
-        ImageCommand::Put { name, url, sha256, sha512, of } => {
+        ImageCommand::Put { name, url, sha256, sha512, image_ca, disk, of } => {
             let sum = |sum, given: Option<String>| {
                 given
                     .map(|given| checksum(sum, &given, &url))
@@ -77,12 +83,21 @@ pub(crate) async fn image(
                     .map_err(Failure::Usage)
             };
             let (sha256, sha512) = (sum(Sum::Sha256, sha256)?, sum(Sum::Sha512, sha512)?);
-            let image =
-                site.put_image(Image { name, tenant: of.tenant, url, sha256, sha512 }).await.map_err(failure)?;
-            format.answer(image.get_ref(), |image| images(std::slice::from_ref(image)))
+            let ca_pem =
+                image_ca.as_deref().map(read_image_ca).transpose().map_err(Failure::Usage)?.unwrap_or_default();
+            let wanted = Image { name, tenant: of.tenant, url, sha256, sha512, ca_pem, disk: disk.unwrap_or_default() };
+            let has_options = |image: &Image| !image.ca_pem.is_empty() || !image.disk.is_empty();
+            let image = heeded(site.put_image(wanted.clone()).await.map_err(failure)?);
+            if has_options(&wanted) && !has_options(&image) {
+                return Err(Failure::Refused(
+                    "the controller is too old for --image-ca and --disk, and has stored the image without them"
+                        .to_owned(),
+                ));
+            }
+            format.answer(&image, |image| images(std::slice::from_ref(image)))
         }
         ImageCommand::List(OfTenant { tenant }) => {
-            let all = site.list_images(TenantRef { tenant }).await.map_err(failure)?;
+            let all = site.list_images(TenantRef { tenant, ..Default::default() }).await.map_err(failure)?;
             format.answer(all.get_ref(), |all| images(&all.images))
         }
         ImageCommand::Delete { name, of } => {
@@ -103,7 +118,7 @@ pub(crate) async fn key(command: KeyCommand, mut controller: Controller, format:
             format.answer(key.get_ref(), |key| keys(std::slice::from_ref(key)))
         }
         KeyCommand::List(OfTenant { tenant }) => {
-            let all = site.list_ssh_keys(TenantRef { tenant }).await.map_err(failure)?;
+            let all = site.list_ssh_keys(TenantRef { tenant, ..Default::default() }).await.map_err(failure)?;
             format.answer(all.get_ref(), |all| keys(&all.ssh_keys))
         }
         KeyCommand::Delete { name, of } => {

@@ -66,6 +66,12 @@ pub(crate) struct Grants {
     /// A prefix from which its VPCs get theirs; may be repeated
     #[arg(long = "block", value_name = "CIDR")]
     blocks: Vec<String>,
+    /// One of `fnn.routing_profiles` in the site file, for its new routed VPCs; an empty one stands for the default
+    #[arg(long, value_name = "NAME")]
+    routing_profile: Option<String>,
+    /// How many public addresses it may have; none by default
+    #[arg(long, value_name = "COUNT")]
+    public_addresses: Option<u32>,
 }
 
 fn quota(text: &str) -> Result<(String, u32), &'static str> {
@@ -77,13 +83,27 @@ fn quota(text: &str) -> Result<(String, u32), &'static str> {
 pub(crate) async fn run(command: TenantCommand, mut controller: Controller, format: Format) -> Result<String, Failure> {
     let (failure, site) = (controller.failure(), &mut controller.site);
     let changed = match command {
-        TenantCommand::Create { name, grants: Grants { quota, blocks } } => {
-            site.create_tenant(CreateTenantRequest { name, quota: HashMap::from_iter(quota), blocks }).await
+        TenantCommand::Create { name, grants } => {
+            let request = CreateTenantRequest {
+                name,
+                quota: HashMap::from_iter(grants.quota),
+                blocks: grants.blocks,
+                routing_profile: grants.routing_profile.unwrap_or_default(),
+                public_address_quota: grants.public_addresses.unwrap_or_default(),
+            };
+            site.create_tenant(request).await
         }
-        TenantCommand::Update { name, grants: Grants { quota, blocks }, clear_quota, remove_blocks } => {
-            let (quota, version) = (HashMap::from_iter(quota), String::new());
-            let request =
-                UpdateTenantRequest { tenant: name, version, quota, clear_quota, add_blocks: blocks, remove_blocks };
+        TenantCommand::Update { name, grants, clear_quota, remove_blocks } => {
+            let request = UpdateTenantRequest {
+                tenant: name,
+                version: String::new(),
+                quota: HashMap::from_iter(grants.quota),
+                clear_quota,
+                add_blocks: grants.blocks,
+                remove_blocks,
+                routing_profile: grants.routing_profile,
+                public_address_quota: grants.public_addresses,
+            };
             site.update_tenant(request).await
         }
         TenantCommand::List => {
@@ -100,7 +120,7 @@ pub(crate) async fn run(command: TenantCommand, mut controller: Controller, form
             return usage(&pages.await.map_err(failure)?, format);
         }
         TenantCommand::Delete { name } => {
-            site.delete_tenant(TenantRef { tenant: name.clone() }).await.map_err(failure)?;
+            site.delete_tenant(TenantRef { tenant: name.clone(), ..Default::default() }).await.map_err(failure)?;
             return format.answer(&serde_json::json!({}), |_| format!("{name} is deleted"));
         }
     };
@@ -118,13 +138,11 @@ fn list(tenants: &[Tenant]) -> String {
         if counts.is_empty() { none.to_owned() } else { counts.join(" ") }
     };
     let row = |one: &Tenant| {
-        [
-            one.name.clone(),
-            counts(&one.hosts, "0"),
-            one.gpus.to_string(),
-            counts(&one.quota, "unlimited"),
-            one.blocks.join(" "),
-        ]
+        let mut quota = counts(&one.quota, "unlimited");
+        if one.public_address_quota > 0 {
+            quota = format!("{quota}; public addresses: {}", one.public_address_quota);
+        }
+        [one.name.clone(), counts(&one.hosts, "0"), one.gpus.to_string(), quota, one.blocks.join(" ")]
     };
     table(["TENANT", "HOSTS", "GPUS", "QUOTA", "BLOCKS"], tenants.iter().map(row).collect(), "no tenants")
 }

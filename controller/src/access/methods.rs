@@ -29,6 +29,18 @@ pub(super) fn is_for_machines(path: &str) -> bool {
     )
 }
 
+/// Returns true if a method for people changes nothing.
+pub(super) fn only_reads(path: &str) -> bool {
+    matches!(
+        permission_for(path),
+        Permission::Read
+            | Permission::ReadHealth
+            | Permission::ReadInstances
+            | Permission::ReadBelongings
+            | Permission::ReadRecords
+    )
+}
+
 #[cfg(test)]
 mod tests {
     use app::ops::{Role, WorkScope};

@@ -13,7 +13,7 @@ use proto::MachineId;
 use super::methods::is_for_machines;
 use crate::listen::{
     PeerInfo,
-    bodies::{Clientele, Room, Rooms},
+    bodies::{Clientele, MAX_TENANT_BODY_BYTES, Outbox, Room, Rooms, Unread},
 };
 
 /// Limits for calls in flight: of a machine, of a service or viewer, and of an address if clients need no certificates.
@@ -23,7 +23,11 @@ const MAX_PER_ADDRESS: usize = 256;
 
 /// Calls in flight by client, and the memory of their bodies.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Shares(Arc<Mutex<HashMap<Client, usize>>>, Rooms);
+pub(super) struct Shares {
+    calls: Arc<Mutex<HashMap<Client, usize>>>,
+    rooms: Rooms,
+    unread: Unread,
+}
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 enum Client {
@@ -75,7 +79,7 @@ impl Shares {
     }
 
     fn count(&self, client: Client, max: usize) -> Result<InFlight, usize> {
-        let mut shares = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut shares = self.calls.lock().unwrap_or_else(PoisonError::into_inner);
         let calls = shares.entry(client.clone()).or_default();
         if *calls >= max {
             return Err(max);
@@ -95,15 +99,28 @@ impl InFlight {
             Role::Tenant | Role::Observer | Role::Service(_) | Role::FabricAgent => Clientele::Services,
             Role::Viewer | Role::OfTenant(_) | Role::Nobody => Clientele::Others,
         };
-        let client = self.client.as_ref().map(|client| BuildHasherDefault::<DefaultHasher>::new().hash_one(client));
-        self.shares.1.open(clientele, client)
+        let room = self.shares.rooms.open(clientele, self.client_hash());
+        if self.is_of_tenant() { room.limited_to(MAX_TENANT_BODY_BYTES) } else { room }
+    }
+
+    /// Returns the unread responses of this call's client.
+    pub(super) fn outbox(&self) -> Outbox {
+        self.shares.unread.of(self.client_hash(), self.is_of_tenant())
+    }
+
+    fn is_of_tenant(&self) -> bool {
+        matches!(self.client, Some(Client::Tenant(_)))
+    }
+
+    fn client_hash(&self) -> Option<u64> {
+        self.client.as_ref().map(|client| BuildHasherDefault::<DefaultHasher>::new().hash_one(client))
     }
 }
 
 impl Drop for InFlight {
     fn drop(&mut self) {
         let Some(client) = &self.client else { return };
-        let mut shares = self.shares.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut shares = self.shares.calls.lock().unwrap_or_else(PoisonError::into_inner);
         match shares.get_mut(client) {
             Some(calls) if *calls > 1 => *calls -= 1,
             _ => drop(shares.remove(client)),
@@ -138,6 +155,6 @@ mod tests {
         assert_eq!(shares.take(&Role::Anybody, address).err(), Some(256));
         held.extend((0..1000).map(|_| shares.take(&Role::Operator, address).unwrap()));
         drop(held);
-        assert!(shares.0.lock().unwrap().is_empty());
+        assert!(shares.calls.lock().unwrap().is_empty());
     }
 }

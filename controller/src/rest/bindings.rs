@@ -7,6 +7,9 @@ use prost_reflect::{DescriptorPool, DynamicMessage, FieldDescriptor, MessageDesc
 
 use super::{failure::Failure, fields::FieldPath};
 
+/// These fields of a request choose a page.
+const PAGE_FIELDS: [&str; 2] = ["page_size", "page_token"];
+
 /// One HTTP method and path of a call.
 #[derive(Debug, Clone)]
 pub(super) struct Binding {
@@ -37,6 +40,10 @@ impl Binding {
         };
         let mut query = if has_body { Vec::new() } else { FieldPath::all_of(&rpc.input()) };
         query.retain(|field| variables.iter().all(|(_, variable)| variable.name != field.name));
+        // A list can share its request's message with calls that have no pages.
+        if rpc.output().get_field_by_name("next_page_token").is_none() {
+            query.retain(|field| !PAGE_FIELDS.contains(&field.name.as_str()));
+        }
         let item = text("response_body").map(|name| {
             let field = rpc.output().get_field_by_name(&name);
             field.filter(|it| it.is_list() && it.kind().as_message().is_some()).ok_or("its response_body is no list")
@@ -180,7 +187,9 @@ mod tests {
             for field in binding.rpc.input().fields().filter(|_| !binding.has_body) {
                 let mut settable = binding.query.iter().chain(binding.variables.iter().map(|(_, field)| field));
                 let is_settable = settable.any(|path| *path.parents.first().unwrap_or(&path.leaf) == field);
-                assert!(is_settable, "{name} needs a body for {}", field.name());
+                let has_pages = binding.rpc.output().get_field_by_name("next_page_token").is_some();
+                let is_unused = PAGE_FIELDS.contains(&field.name()) && !has_pages;
+                assert!(is_settable || is_unused, "{name} needs a body for {}", field.name());
             }
         }
     }

@@ -11,6 +11,7 @@ mod fields;
 mod gateway;
 mod headers;
 mod json;
+mod json_parts;
 mod loose;
 mod openapi;
 mod request;

@@ -1,6 +1,7 @@
 //! One pass over all hosts: how many are in each state and rack, and which need attention for what reason.
 //!
 //! All viewers share it, and it is repeated more rarely the longer it takes, so that they cannot slow a large site down.
+//! It asks the rules only about hosts that have changed or may need attention. Pages show the time at which it began.
 
 use std::{collections::BTreeMap, sync::Arc, time::Instant};
 
@@ -9,7 +10,10 @@ use app::{
     trouble::{AttentionGroup, Trouble},
 };
 use fleet::HostRecord;
-use proto::site::{HostSummary, ListHostsRequest, site_server::Site as _};
+use proto::{
+    site::{HostSummary, ListHostsRequest},
+    tenants::{InstanceType, ListTenantsRequest, Tenant},
+};
 use rules::RuleSet;
 use serde::Serialize;
 use tokio::sync::Mutex;
@@ -17,10 +21,7 @@ use tonic::Status;
 use types::Timestamp;
 
 use super::{pacing::pause_after, parts::clipped, tenant_view::TenantView, urgency::Urgency};
-use crate::api::{as_viewer, forge::ForgeService, site::SiteService};
-
-/// Hosts that are listed with one call.
-const PAGE_SIZE: u32 = 1_000;
+use crate::api::{forge::ForgeService, site::SiteService, site_status, viewer};
 
 /// Probes that are kept of each host.
 const MAX_PROBES: usize = 4;
@@ -34,6 +35,8 @@ pub(super) struct Census {
     pub(super) groups: BTreeMap<(Urgency, AttentionGroup), Vec<TroubledHost>>,
     /// Hosts without a rack are under the empty name.
     pub(super) racks: BTreeMap<String, RackCount>,
+    pub(super) types: Vec<InstanceType>,
+    pub(super) tenants: Vec<Tenant>,
 }
 
 /// The hosts of a rack.
@@ -93,40 +96,49 @@ impl CensusCache {
 
 impl Census {
     async fn take(site: &SiteService, forge: &ForgeService) -> Result<Self, Status> {
-        let cache = site.ops().view(&crate::api::viewer()).await.map_err(crate::api::site_status)?;
-        let (mut census, mut page_token) = (Census { at: Timestamp::now(), ..Census::default() }, String::new());
-        loop {
-            let request = ListHostsRequest { page_size: PAGE_SIZE, page_token, ..Default::default() };
-            let page = site.list_hosts(as_viewer(request)).await?.into_inner();
-            for host in page.hosts {
-                let Some(record) = host.machine_id.parse().ok().and_then(|id| cache.host(&id)) else { continue };
-                let mut affected = None;
-                if let Some(instance) = record.instance.as_ref().filter(|_| !host.trouble.is_empty()) {
-                    let seen = TenantView::of(forge, instance.id).await?;
-                    let name = clipped(&instance.metadata.name, 64);
-                    affected = Some(AffectedInstance { id: instance.id.to_string(), name, seen });
-                }
-                census.add(host, &record, &site.ops().queries().rules_of(&record), affected);
+        let ops = site.ops();
+        let cache = ops.view(&viewer()).await.map_err(site_status)?;
+        let any_host = site.host_filter(&cache, &ListHostsRequest::default()).map_err(site_status)?;
+        let mut census = Census { at: Timestamp::now(), ..Census::default() };
+        for record in cache.after("") {
+            tokio::task::consume_budget().await;
+            if let Some(quiet) = ops.quiet_hosts().get(&cache, &record, Timestamp::now()) {
+                census.states.add(record.life.state.as_str(), None);
+                census.add_to_rack(&record, quiet.dpus_ready);
+                continue;
             }
-            page_token = page.next_page_token;
-            if page_token.is_empty() {
-                break;
+            let Some(host) = site.matching(&any_host, &cache, &record) else { continue };
+            let mut affected = None;
+            if let Some(instance) = &record.instance
+                && !host.trouble.is_empty()
+            {
+                let seen = TenantView::of(forge, instance.id).await?;
+                let name = clipped(&instance.metadata.name, 64);
+                affected = Some(AffectedInstance { id: instance.id.to_string(), name, seen });
             }
+            census.add(host, &record, &ops.queries().rules_of(&record), affected);
         }
+        census.types = ops.recount_instance_types(&viewer()).await.map_err(|error| site_status(error.into()))?;
+        census.tenants = ops.tenants(&viewer(), &ListTenantsRequest::default()).await.map_err(site_status)?.tenants;
         for hosts in census.groups.values_mut() {
             hosts.sort_by(|one, other| one.state_since.cmp(&other.state_since));
         }
         Ok(census)
     }
 
+    fn add_to_rack(&mut self, record: &HostRecord, dpus_ready: u64) -> &mut RackCount {
+        let rack = self.racks.entry(record.host.rack.clone().unwrap_or_default()).or_default();
+        rack.hosts += 1;
+        rack.instances += u64::from(record.instance.is_some());
+        rack.dpus += record.dpus.len() as u64;
+        rack.dpus_ready += dpus_ready;
+        rack
+    }
+
     fn add(&mut self, host: HostSummary, record: &HostRecord, rules: &RuleSet, instance: Option<AffectedInstance>) {
         let group = AttentionGroup::of(&host);
         self.states.add_host(&host);
-        let rack = self.racks.entry(host.rack.clone()).or_default();
-        rack.hosts += 1;
-        rack.instances += u64::from(!host.instance_id.is_empty());
-        rack.dpus += u64::from(host.dpus);
-        rack.dpus_ready += u64::from(host.dpus_ready);
+        let rack = self.add_to_rack(record, host.dpus_ready.into());
         let troubles = Trouble::all_of(&host).collect();
         let Some(AttentionGroup { trouble, reason: gist }) = group else { return };
         let urgency = Urgency::of(&host, record, rules, instance.as_ref().map(|instance| instance.seen.state.as_str()));

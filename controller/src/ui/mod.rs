@@ -8,6 +8,7 @@ mod admission;
 mod bmc_readings;
 mod census;
 mod command;
+mod driver;
 mod frame;
 mod index;
 mod list;
@@ -48,6 +49,7 @@ use self::{
 use crate::listen::PeerInfo;
 
 pub(crate) use admission::Admission;
+pub(crate) use driver::CountsDriver;
 pub(crate) use sources::PageSources;
 
 /// Nothing runs or loads that is not one of this server's own files, and no other site can frame or embed anything.

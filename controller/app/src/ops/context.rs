@@ -3,13 +3,15 @@
 use std::{collections::BTreeSet, sync::Arc};
 
 use fleet::{OthersFulfil, SiteCache, VirtualFunctions, network::SiteNetwork};
-use store::{Author, DirtyHosts, Store};
+use store::{Author, DirtyHosts, Reserve, Store};
 use tokio::sync::Mutex;
 
 use super::{
     caller::{Caller, Permission, Role},
+    disk_share::check_disk_share,
     error::OpError,
     host_claims::HostClaims,
+    quiet_hosts::QuietHosts,
     settings::OperationSettings,
     vacancies::Vacancies,
 };
@@ -18,6 +20,7 @@ use crate::{
     change::{self, ChangeContext},
     infiniband::Exchange,
     management::ManagementNetwork,
+    retention::GrowthWatch,
     rollout::{FleetConfig, Rollouts},
     rule_packs::RuleQueries,
 };
@@ -38,8 +41,10 @@ pub struct Operations {
     pub(super) claims: Arc<HostClaims>,
     management: ManagementNetwork,
     pub(crate) fabric: Exchange,
+    pub(super) growth: GrowthWatch,
     /// Held while hosts are chosen for servers.
     pub(super) placing: Arc<Mutex<()>>,
+    quiet_hosts: Arc<QuietHosts>,
     pub(super) capacity: Arc<Mutex<Option<LastCount>>>,
 }
 
@@ -50,6 +55,7 @@ impl Operations {
     pub fn new(store: Store, network: Option<Arc<SiteNetwork>>, queries: RuleQueries, dirty: DirtyHosts) -> Self {
         Self {
             rollouts: Rollouts::new(store.clone(), dirty.clone(), queries.clone(), network.clone()),
+            quiet_hosts: Arc::new(QuietHosts::new(queries.clone())),
             store,
             first_network: network,
             queries,
@@ -58,6 +64,7 @@ impl Operations {
             claims: Arc::default(),
             management: ManagementNetwork::default(),
             fabric: Exchange::default(),
+            growth: GrowthWatch::default(),
             placing: Arc::default(),
             capacity: Arc::default(),
         }
@@ -87,6 +94,12 @@ impl Operations {
     /// Returns the settings for a change. Clones that were made before keep theirs.
     pub(crate) fn settings_mut(&mut self) -> &mut OperationSettings {
         Arc::make_mut(&mut self.settings)
+    }
+
+    /// Returns the hosts that need no attention, for counts of the fleet.
+    #[must_use]
+    pub fn quiet_hosts(&self) -> &QuietHosts {
+        &self.quiet_hosts
     }
 
     /// Leases of BMCs and DPUs, and the exploration of BMCs.
@@ -175,8 +188,16 @@ impl Operations {
         Ok(self.changes(caller)?.begin().await?.with_error())
     }
 
+    /// Begins a change that takes access away. Neither a pause, nor a full disk, nor a tenant's budget refuses it.
+    pub(super) async fn begin_urgent(&self, caller: &Caller, reserve: Reserve) -> Result<Change<'_>, OpError> {
+        let mut tx = ChangeContext::new(&self.store, author_of_change(caller)?).with_dirty(&self.dirty).begin().await?;
+        tx.use_reserve(reserve);
+        Ok(tx.with_error())
+    }
+
     /// For an operation that takes several changes. A paused site accepts them.
     pub(super) fn changes<'c>(&self, caller: &'c Caller) -> Result<ChangeContext<'_, 'c>, OpError> {
+        check_disk_share(&self.store, caller, self.settings.audit_megabytes_per_day)?;
         Ok(ChangeContext::new(&self.store, author_of_change(caller)?).with_dirty(&self.dirty))
     }
 }

@@ -18,6 +18,12 @@ const MAX_NAME_BYTES: usize = 256;
 /// Labels that an instance may have.
 const MAX_LABELS: usize = 64;
 
+/// The keys of the labels that the calls on servers write begin with this.
+pub(super) const RESERVED_LABEL_PREFIX: &str = "rackgate/";
+
+/// So many reserved labels do not count against [`MAX_LABELS`]. A server has one for each named SSH key.
+const FREE_RESERVED_LABELS: usize = 128;
+
 /// Limit for descriptions, in bytes.
 const MAX_DESCRIPTION_BYTES: usize = 4_096;
 
@@ -118,10 +124,20 @@ fn invalid_name(field: &str) -> DetailedError {
     invalid_field(field, format!("must have 1 to {MAX_RESOURCE_NAME_BYTES} bytes without control characters"))
 }
 
+/// Refuses the labels of a request for servers by their number, before any work is done for each of them.
+pub(super) fn check_label_count(count: usize) -> Result<(), DetailedError> {
+    if count > MAX_LABELS {
+        Err(invalid_field("labels", format_args!("more than {MAX_LABELS} labels")))
+    } else {
+        Ok(())
+    }
+}
+
 /// Checks the name, the description and the labels of an instance or a partition.
 pub(super) fn check_metadata(metadata: forge::Metadata) -> Result<forge::Metadata, DetailedError> {
     short_text("metadata.name", &metadata.name)?;
-    if metadata.labels.len() > MAX_LABELS {
+    let reserved = metadata.labels.iter().filter(|label| label.key.starts_with(RESERVED_LABEL_PREFIX)).count();
+    if metadata.labels.len() > MAX_LABELS + reserved.min(FREE_RESERVED_LABELS) {
         return Err(invalid_field("metadata.labels", format_args!("more than {MAX_LABELS} labels")));
     }
     check_description("metadata.description", &metadata.description)?;

@@ -11,6 +11,9 @@ use super::{
     error::OpError,
 };
 
+/// A page of large entries ends once it has this many bytes. Clients of gRPC accept 4 MiB by default.
+const MAX_PAGE_BYTES: usize = 3 << 20;
+
 /// How many entries a response has.
 #[derive(Debug, Clone, Copy)]
 pub struct PageSize {
@@ -95,6 +98,31 @@ impl<'a> Page<'a> {
         entries.last().map(|last| self.token_after(key(last))).unwrap_or_default()
     }
 
+    /// Returns a shorter page if the entries that follow the previous one, which have these `sizes`, would take more than
+    /// [`MAX_PAGE_BYTES`]. A page keeps its first entry in any case, and a request for all entries gets them all.
+    pub(super) fn fitting(self, sizes: impl Iterator<Item = usize>) -> Self {
+        let mut bytes = 0;
+        for (count, size) in (0..self.size).zip(sizes) {
+            bytes += size;
+            if bytes > MAX_PAGE_BYTES {
+                return Self { size: count.max(1), ..self };
+            }
+        }
+        self
+    }
+
+    /// Works like [`Page::select`] for entries that can be large: see [`Page::fitting`].
+    pub(super) fn select_fitting<T, K: Ord + Serialize + DeserializeOwned>(
+        self,
+        entries: impl IntoIterator<Item = T>,
+        key: impl Fn(&T) -> K,
+        size: impl Fn(&T) -> usize,
+    ) -> Result<(Vec<T>, String), OpError> {
+        let (mut entries, token) = self.select(entries, &key)?;
+        let earlier_token = self.fitting(entries.iter().map(size)).end(&mut entries, key);
+        Ok((entries, if earlier_token.is_empty() { token } else { earlier_token }))
+    }
+
     /// Its entries out of all in any order, sorted by their keys, which have to be unique; and the next page's token.
     pub fn select<T, K: Ord + Serialize + DeserializeOwned>(
         self,
@@ -141,6 +169,25 @@ mod tests {
             assert_eq!(all.into_iter().flat_map(|(entries, _)| entries).collect::<Vec<_>>(), [1, 2, 9, 10, 30, 100]);
         }
         assert_eq!(page(&[], "", 1), (vec![], String::new()));
+    }
+
+    #[test]
+    fn a_page_of_large_entries_ends_early_and_loses_none() {
+        let mebibytes = [0_usize, 1, 2, 3, 9, 10];
+        let pages = |size| {
+            let mut pages = Vec::new();
+            let mut token = String::new();
+            while pages.is_empty() || !token.is_empty() {
+                let page = Page::new("sizes", &token, size);
+                let (entries, next) = page.select_fitting(mebibytes, |entry| *entry, |entry| *entry << 20).unwrap();
+                pages.push(entries);
+                token = next;
+            }
+            pages
+        };
+        assert_eq!(pages(100), [vec![0, 1, 2], vec![3], vec![9], vec![10]]);
+        assert_eq!(pages(2), [vec![0, 1], vec![2], vec![3], vec![9], vec![10]]);
+        assert_eq!(pages(0), [mebibytes]);
     }
 
     #[test]

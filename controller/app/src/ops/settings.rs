@@ -1,6 +1,6 @@
 //! The settings that operations obey.
 
-use std::{collections::BTreeSet, path::PathBuf, sync::Arc};
+use std::{collections::BTreeSet, num::NonZeroU32, path::PathBuf, sync::Arc};
 
 use fleet::{Config, InterlockSettings, OthersFulfil, VirtualFunctions, WipeSettings};
 
@@ -16,6 +16,14 @@ pub struct OperationSettings {
     pub virtual_functions: VirtualFunctions,
     /// If true, a request that names an unknown tenant is refused. Otherwise the request creates the tenant.
     pub tenants_must_exist: bool,
+    /// This multiplies the bounds on what a tenant stores together. `None` means 1.
+    pub(crate) storage_factor: Option<std::num::NonZeroU8>,
+    /// How many valid tokens a tenant may have. With 0, tenants do not manage tokens.
+    pub(crate) max_tenant_tokens: usize,
+    /// The longest validity of a token that a tenant creates.
+    pub(crate) max_tenant_token_days: u64,
+    /// The MiB that one tenant may add to the audit log in a day, if there is a limit.
+    pub audit_megabytes_per_day: Option<NonZeroU32>,
     /// The boot service, if the site has one.
     pub boot: Option<Arc<BootService>>,
     /// The site file. Operations read it to warn of changes that the next start will undo.
@@ -35,6 +43,10 @@ impl OperationSettings {
             delegated: config.instances.fulfilled_by_others.clone(),
             virtual_functions,
             tenants_must_exist: config.tenants.must_exist,
+            storage_factor: Some(config.tenants.storage_factor),
+            audit_megabytes_per_day: NonZeroU32::new(config.tenants.audit_megabytes_per_day),
+            max_tenant_tokens: config.tenants.max_tokens.into(),
+            max_tenant_token_days: config.tenants.max_token_days.get().into(),
             boot,
             site_file: config.site_file.clone(),
             interlocks: config.interlocks.clone(),

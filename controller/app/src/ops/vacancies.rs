@@ -5,6 +5,39 @@ use std::collections::BTreeMap;
 use fleet::{HostRecord, Tenant, hardware::HardwareSummary};
 use proto::{MachineId, tenants::InstanceType};
 
+use crate::rule_packs::{Availability, Blocker, RuleQueries};
+
+/// No rule names this tenant.
+const STRANGER: &str = "@";
+
+/// Says which tenants can get a host as a server.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Vacancy {
+    Free,
+    /// The rules may give it to some tenants only.
+    Restricted,
+    Unavailable,
+}
+
+impl Vacancy {
+    /// The record needs the times of the last reports.
+    pub(super) fn of(record: &HostRecord, queries: &RuleQueries) -> Self {
+        if !is_vacant(record) {
+            return Self::Unavailable;
+        }
+        match queries.availability_for(record, STRANGER, false) {
+            Availability::Free => Self::Free,
+            Availability::Unallocatable(Blocker::Rules(_)) => Self::Restricted,
+            Availability::Unallocatable(_) | Availability::Busy(_) => Self::Unavailable,
+        }
+    }
+}
+
+/// Returns true if a host has no instance, and has a DPU, without which it cannot be in a VPC.
+pub(super) fn is_vacant(record: &HostRecord) -> bool {
+    record.instance.is_none() && record.dpu_positions().is_some()
+}
+
 #[derive(Debug, Clone, Default)]
 pub(super) struct Vacancies {
     types: BTreeMap<String, OfType>,

@@ -12,7 +12,7 @@ use fleet::{
 };
 use proto::site::ClaimFindings;
 
-use super::{config::FleetConfig, stored::State, watch::Watch};
+use super::{config::FleetConfig, dpu_counts::DpuCounts, stored::State, watch::Watch};
 use crate::findings::{DatedMark, Reached};
 
 /// The stored state, with the configurations that hosts are served.
@@ -60,6 +60,7 @@ pub(crate) struct Fleet {
     /// The outcome of the last commit is unknown, so the database may be ahead of `view`.
     pub(super) is_last_commit_uncertain: AtomicBool,
     watch: Mutex<Watch>,
+    pub(super) dpu_counts: tokio::sync::Mutex<DpuCounts>,
     /// What the controller's settings claim. It is set when the controller starts.
     pub(super) configured_claims: OnceLock<Vec<Claim>>,
     /// The findings of the last check of the claims, or `None` before the first.

@@ -11,6 +11,7 @@ use super::{
     config::FleetConfig,
     confirmation::Lag,
     course::{Halt, Pace},
+    dpu_counts::{Basis, DpuCount},
     fleet::FleetView,
     plan::saturating_u32,
     rollouts::Rollouts,
@@ -44,13 +45,8 @@ struct Straggler {
 }
 
 /// The DPUs of the site, counted by their reports.
-#[derive(Default)]
 struct Census {
-    dpus: u32,
-    /// This many DPUs are served the target.
-    given: u32,
-    confirmed: u32,
-    self_managed: u32,
+    total: DpuCount,
     stragglers: Vec<Straggler>,
 }
 
@@ -84,8 +80,8 @@ impl Rollouts {
             status.worse = tally.worse_reasons;
         }
         let reached_dpus = match rollout.phase {
-            Phase::Running | Phase::Paused | Phase::RollingBack => census.given,
-            Phase::Done => census.confirmed,
+            Phase::Running | Phase::Paused | Phase::RollingBack => census.total.given,
+            Phase::Done => census.total.confirmed,
             Phase::RolledBack => census.count(|straggler| straggler.has_not_gone_back),
         };
         Ok(site::Rollout {
@@ -96,14 +92,14 @@ impl Rollouts {
             began_at: rollout.began_at.to_string(),
             changes: rollout.changes,
             stage: rollout.stage,
-            dpus: census.dpus,
+            dpus: census.total.dpus,
             reached_dpus,
-            confirmed_dpus: Some(census.confirmed),
+            confirmed_dpus: Some(census.total.confirmed),
             unconfirmed_dpus: saturating_u32(census.stragglers.len()),
             awaited_dpus: census.count(|straggler| straggler.outlook == Outlook::Awaited),
             overdue_dpus: census.count(|straggler| straggler.outlook == Outlook::Overdue),
             unconfirmed: census.first_lines(),
-            self_managed_dpus: census.self_managed,
+            self_managed_dpus: census.total.self_managed,
             restores: rollout.course.restores,
             at_once: rollout.course.pace == Pace::AtOnce,
             awaits_racks: rollout.phase == Phase::Paused && rollout.course.halt == Some(Halt::RacksDone),
@@ -112,29 +108,53 @@ impl Rollouts {
     }
 
     async fn census(&self, view: &FleetView, rollout: &Rollout, cache: &SiteCache) -> Census {
-        let mut census = Census::default();
-        for record in cache.all() {
+        let basis = Basis {
+            active: view.active.number,
+            target: rollout.target.number,
+            began_at: rollout.began_at,
+            is_open: rollout.phase.is_open(),
+            restored_at: self.store.last_restored_at(),
+        };
+        let mut counts = self.fleet.dpu_counts.lock().await;
+        counts
+            .update(cache, basis, |host| cache.host(host).map(|record| self.count_dpus(view, rollout, &record)))
+            .await;
+        let mut census = Census { total: counts.total, stragglers: Vec::new() };
+        let lagging = counts.lagging.clone();
+        drop(counts);
+
+        // The outlook of a DPU that lags changes with time, and only `current` has the times of the latest reports.
+        for host in lagging {
             consume_budget().await;
-            census.dpus += saturating_u32(record.dpus.len());
+            let Some(record) = cache.current(&host) else { continue };
             let served = view.config_of(&record);
-            let has_target = served.number == rollout.target.number;
-            if has_target {
-                census.given += saturating_u32(record.dpus.len());
-            } else if rollout.phase.is_open() {
-                continue;
-            }
             for dpu in record.dpus.iter() {
                 if let Some(lag) = self.lag(&record, dpu, served) {
-                    // Only `current` has the times of the latest reports.
-                    let Some(current) = cache.current(&record.host.id) else { continue };
-                    census.stragglers.push(self.straggler(&current, dpu, lag, served, rollout));
-                } else if has_target {
-                    census.confirmed += 1;
-                    census.self_managed += u32::from(keeps_own_software(&record, dpu, served));
+                    census.stragglers.push(self.straggler(&record, dpu, lag, served, rollout));
                 }
             }
         }
         census
+    }
+
+    fn count_dpus(&self, view: &FleetView, rollout: &Rollout, record: &HostRecord) -> DpuCount {
+        let mut count = DpuCount { dpus: saturating_u32(record.dpus.len()), ..DpuCount::default() };
+        let served = view.config_of(record);
+        let has_target = served.number == rollout.target.number;
+        if has_target {
+            count.given = count.dpus;
+        } else if rollout.phase.is_open() {
+            return count;
+        }
+        for dpu in record.dpus.iter() {
+            if self.lag(record, dpu, served).is_some() {
+                count.lagging += 1;
+            } else if has_target {
+                count.confirmed += 1;
+                count.self_managed += u32::from(keeps_own_software(record, dpu, served));
+            }
+        }
+        count
     }
 
     fn straggler(

@@ -18,6 +18,8 @@ use types::Timestamp;
 use super::{
     instance_users::{InstanceUsers, hash_of},
     multiset::Multiset,
+    recent_hosts::RecentHosts,
+    rentals::Rentals,
     stats::SiteStats,
 };
 use crate::{
@@ -36,6 +38,8 @@ pub(super) struct CachedHosts {
     /// The host of each instance.
     pub instances: HashMap<InstanceId, MachineId>,
     pub users: InstanceUsers,
+    pub rentals: Rentals,
+    pub recent: RecentHosts,
     /// Hosts with open work orders.
     pub with_work: HashSet<MachineId>,
     /// Hosts with a DPU that runs a version which the site never assigned.
@@ -73,6 +77,7 @@ pub(super) struct CachedDpu {
 impl CachedHosts {
     /// Replaces, adds or removes a host. Another host can have taken over its name or a DPU just before.
     pub(super) fn replace(&mut self, host: &MachineId, record: Option<Arc<HostRecord>>, revision: u64, now: Timestamp) {
+        self.recent.add(host);
         let former = self.records.remove(host);
         let mut reported = Vec::new();
         if let Some(former) = &former {
@@ -92,6 +97,7 @@ impl CachedHosts {
                 }
             }
         }
+        self.rentals.replace(former.as_deref(), record.as_deref());
         self.replace_unique(host, former.as_deref(), record.as_deref());
         let [before, after] = [&former, &record].map(|record| record.as_ref()?.instance.as_ref());
         self.users.replace(host, before, after);

@@ -14,6 +14,8 @@ use crate::records::{SecurityRule, TrafficProtocol};
 /// Limits for the rules of a list, and for an id in bytes.
 const MAX_RULES: usize = 1_000;
 const MAX_ID_LENGTH: usize = 63;
+/// A rule is copied for each entry of its lists of ports. The longest list that [`MAX_RULES`] allows has half this size.
+const MAX_RULE_BYTES: usize = 32 << 10;
 
 /// What is wrong with a list of rules.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -41,6 +43,12 @@ pub fn parse_rules(list: &str, rules: Vec<site::SecurityRule>) -> Result<Vec<Sec
     }
     let mut parsed = Vec::new();
     for (place, rule) in rules.into_iter().enumerate() {
+        if prost::Message::encoded_len(&rule) > MAX_RULE_BYTES {
+            return Err(RuleFault::new(
+                format!("{list}[{place}]"),
+                format_args!("is longer than {MAX_RULE_BYTES} bytes"),
+            ));
+        }
         for part in by_port_range(place, &rule).take(MAX_RULES + 1) {
             parsed.push(parse_rule(&format!("{list}[{place}]"), place, part)?);
         }

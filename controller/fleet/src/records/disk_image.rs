@@ -33,6 +33,10 @@ impl ImageUrl {
             }
             Err(error) => return Err(format!("is not a valid URL: {error}")),
         };
+        // Escapes can make it three times as long, and the stored form has to be valid too.
+        if url.as_str().len() > MAX_BYTES {
+            return Err(format!("is longer than {MAX_BYTES} bytes once its special characters are escaped"));
+        }
         if url.username() == MASK || url.query() == Some(MASK) || url.path().split('/').any(|part| part == MASK) {
             return Err(format!("has `{MASK}` in place of its credentials: give the whole URL"));
         }

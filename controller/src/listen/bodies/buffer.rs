@@ -19,6 +19,7 @@ impl<'a> Buffer<'a> {
     /// Appends a chunk, unless there is no room. `announced` is the length of the whole body.
     pub(crate) fn push(&mut self, chunk: &[u8], announced: Option<usize>) -> Result<(), Status> {
         let needed = self.bytes.len() + chunk.len();
+        self.room.check_length(announced.unwrap_or(needed))?;
         if needed > self.bytes.capacity() {
             let capacity = (2 * self.bytes.capacity()).min(announced.unwrap_or(MAX_BODY_BYTES)).max(needed);
             if capacity > FREE_BYTES {

@@ -3,17 +3,13 @@
 use std::cmp::Reverse;
 
 use maud::{Markup, html};
-use proto::tenants::{InstanceType, ListTenantsRequest, Tenant};
+use proto::tenants::{InstanceType, Tenant};
 use serde::Serialize;
-use tonic::Status;
 
-use crate::{
-    api::{site_status, viewer},
-    ui::{
-        parts::{clipped, table, tenant_link},
-        route::link,
-        sources::PageSources,
-    },
+use crate::ui::{
+    census::Census,
+    parts::{clipped, table, tenant_link},
+    route::link,
 };
 
 /// Tenants that are shown.
@@ -39,17 +35,15 @@ fn hosts_of(tenant: &Tenant) -> u32 {
 }
 
 impl Capacity {
-    pub(super) async fn load(sources: &PageSources) -> Result<Self, Status> {
-        let ops = sources.site.ops();
-        let types = ops.instance_types(&viewer(), "").await.map_err(site_status)?;
-        let mut tenants = ops.tenants(&viewer(), &ListTenantsRequest::default()).await.map_err(site_status)?.tenants;
-        let offer =
-            |of: InstanceType| Offer { rented: tenants.iter().filter_map(|one| one.hosts.get(&of.name)).sum(), of };
-        let types = types.into_iter().map(offer).collect();
-        tenants.sort_by_key(|tenant| Reverse(hosts_of(tenant)));
-        let more_tenants = tenants.len().saturating_sub(LARGEST);
-        tenants.truncate(LARGEST);
-        Ok(Self { types, tenants, more_tenants })
+    pub(super) fn of(census: &Census) -> Self {
+        let rented = |name: &str| census.tenants.iter().filter_map(|tenant| tenant.hosts.get(name)).sum();
+        let mut tenants = Vec::from_iter(&census.tenants);
+        tenants.sort_by_cached_key(|tenant| Reverse(hosts_of(tenant)));
+        Self {
+            types: census.types.iter().map(|of| Offer { rented: rented(&of.name), of: of.clone() }).collect(),
+            more_tenants: tenants.len().saturating_sub(LARGEST),
+            tenants: tenants.into_iter().take(LARGEST).cloned().collect(),
+        }
     }
 
     pub(super) fn html(&self) -> Markup {

@@ -60,7 +60,7 @@ pub(super) async fn load(sources: &PageSources, filters: &Filters) -> Result<Fle
         rules_refusal: rules.offers().refusal,
         canary_hosts: rules.canary_hosts() as u64,
         tenants_waiting: census.racks.values().filter_map(|rack| rack.attention.get(&Urgency::TenantWaits)).sum(),
-        capacity: if top.is_empty() { Some(Capacity::load(sources).await?) } else { None },
+        capacity: if top.is_empty() { Some(Capacity::of(&census)) } else { None },
         map: sources.maps.of(active, top).await?,
         at: census.at,
     })

@@ -19,6 +19,10 @@ use crate::{
 
 /// Entries kept for all instances that a host has had.
 const KEPT: i64 = 100;
+/// An entry leaves out the SSH keys, or an image's CAs, if they are longer than this.
+const MAX_PART_BYTES: usize = 4 << 10;
+/// Of a config that is still longer than this, an entry keeps only the tenant and the security group.
+const MAX_CONFIG_BYTES: usize = 16 << 10;
 
 /// The cause of an instance's last entry.
 pub const RELEASED: &str = "released";
@@ -91,15 +95,6 @@ fn entry(
     author: &str,
     now: Timestamp,
 ) -> Result<BatchRow> {
-    let mut config = instance.config.clone();
-    if let Some(os) = &mut config.os {
-        os.user_data.iter_mut().for_each(String::clear);
-        match &mut os.variant {
-            Some(Variant::Ipxe(inline)) => inline.ipxe_script.clear(),
-            Some(Variant::Image(image)) => image.url = ImageUrl::masked(&image.url),
-            _ => {}
-        }
-    }
     let addresses = instance.interfaces.iter().flat_map(InstanceInterface::addresses);
     Ok(statement
         .row(&instance.host)
@@ -109,8 +104,39 @@ fn entry(
         .text(author)
         .text(instance.config_version)
         .text(instance.desired_instance_version)
-        .text(to_json("config", &config)?)
+        .text(kept_config(&instance.config)?)
         .text(addresses.map(|address| address.to_string()).collect::<Vec<_>>().join(" ")))
+}
+
+/// Returns a config as the history keeps it: without secrets, and short, since each entry has a copy.
+fn kept_config(whole: &forge::InstanceConfig) -> Result<String> {
+    let mut config = whole.clone();
+    if let Some(os) = &mut config.os {
+        os.user_data.iter_mut().for_each(String::clear);
+        match &mut os.variant {
+            Some(Variant::Ipxe(inline)) => inline.ipxe_script.clear(),
+            Some(Variant::Image(image)) => {
+                image.url = ImageUrl::masked(&image.url);
+                if image.ca_pem.len() > MAX_PART_BYTES {
+                    image.ca_pem = "(left out)".to_owned();
+                }
+            }
+            _ => {}
+        }
+        if let Some(keys) = &mut os.ssh_keys
+            && keys.items.iter().map(String::len).sum::<usize>() > MAX_PART_BYTES
+        {
+            keys.items = vec![format!("({} left out)", keys.items.len())];
+        }
+    }
+    let json = to_json("config", &config)?;
+    if json.len() <= MAX_CONFIG_BYTES {
+        return Ok(json);
+    }
+    // The tenant decides who may read the entry.
+    let tenant = config.tenant.map(|tenant| forge::TenantConfig { tenant_keyset_ids: Vec::new(), ..tenant });
+    let network_security_group_id = config.network_security_group_id;
+    to_json("config", &forge::InstanceConfig { tenant, network_security_group_id, ..Default::default() })
 }
 
 impl Tx {
@@ -203,4 +229,26 @@ fn read(row: Row<'_>) -> Result<InstanceChange> {
         config: row.json("config")?,
         addresses: row.list("addresses")?,
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_entry_is_short_and_keeps_its_tenant() {
+        let kept = |key: &str, keyset: &str| {
+            let config = serde_json::json!({
+                "tenant": { "tenant_organization_id": "acme", "tenant_keyset_ids": [keyset] },
+                "os": { "ssh_keys": { "items": [key] } },
+            });
+            kept_config(&serde_json::from_value(config).unwrap()).unwrap()
+        };
+        let long = "x".repeat(100_000);
+        assert!(kept("my key", "").contains("my key"));
+        assert!(kept(&long, "").contains("(1 left out)"));
+        for entry in [kept(&long, ""), kept("", &long)] {
+            assert!(entry.len() < 1_000 && entry.contains("acme"), "{entry}");
+        }
+    }
 }

@@ -1,6 +1,8 @@
 //! Large and many requests, streams and downloads leave the controller serving.
 
 mod bodies;
+mod counts;
 mod downloads;
 mod image_urls;
+mod pages;
 mod streams;

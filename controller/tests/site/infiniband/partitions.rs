@@ -51,7 +51,11 @@ async fn a_partition_is_found_and_renamed_but_keeps_tenant_and_key() {
     assert_eq!(update(stale.clone()).await.unwrap_err().code(), Code::FailedPrecondition);
     let renamed = update(json!({ "metadata": { "name": "b" } })).await.unwrap().into_inner();
     assert_eq!(update(stale).await.unwrap().into_inner(), renamed, "it changes nothing now");
-    let filter = forge::IbPartitionSearchFilter { tenant_org_id: Some(TENANT.into()), name: Some("b".into()) };
+    let filter = forge::IbPartitionSearchFilter {
+        tenant_org_id: Some(TENANT.into()),
+        name: Some("b".into()),
+        ..Default::default()
+    };
     let ids = site.forge.find_ib_partition_ids(Request::new(filter)).await.unwrap().into_inner().ib_partition_ids;
     let request = forge::IbPartitionsByIdsRequest { ib_partition_ids: ids, include_history: false };
     let [found] = site

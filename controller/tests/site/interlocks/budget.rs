@@ -43,6 +43,14 @@ async fn restarts_stop_at_the_budget_until_an_operator_resumes(database: &Databa
     let stopped = overview(&site).await;
     assert_eq!((stopped.interruptions, stopped.held_hosts), (2, 3));
     assert_ne!(stopped.stopped_at, "");
+    let mut page_token = String::new();
+    for expected in stopped.hosts.chunks(2) {
+        let request = site::ListHeldHostsRequest { page_size: 2, page_token };
+        let page = site.operators.list_held_hosts(Request::new(request)).await.unwrap().into_inner();
+        assert_eq!(page.hosts, expected);
+        page_token = page.next_page_token;
+    }
+    assert_eq!(page_token, "");
 
     let restarted = ::store::Store::open(&site.database.url).await.unwrap();
     restarted.load_pause().await.unwrap();

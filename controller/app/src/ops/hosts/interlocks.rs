@@ -27,11 +27,12 @@ use crate::{
         context::{Change, Operations},
         error::{OpError, invalid},
         evidence::waiver::waive_wipe,
+        paging::{Page, PageSize},
     },
 };
 
 /// Held hosts that one response names.
-const MAX_LISTED_HOSTS: usize = 1_000;
+const PAGE: PageSize = PageSize { default: 1_000, max: 1_000 };
 
 /// An unknown DPU with a tenant counts as present for this long after its last call.
 const RECENT_CALL: Duration = Duration::from_secs(600);
@@ -42,7 +43,7 @@ impl Operations {
         caller.require(Permission::Read)?;
         let mut held = self.held_hosts().await?;
         held.sort_by_cached_key(|record| natural_key(&record.host.name));
-        let listed = held.iter().take(MAX_LISTED_HOSTS).filter_map(|record| Held::of(record));
+        let listed = held.iter().take(PAGE.max as usize).filter_map(|record| Held::of(record));
         let count = self.store.interruptions();
         let retired = self.store.retirements();
         let window = self.settings.interlocks.window();
@@ -58,6 +59,19 @@ impl Operations {
             retirements_stopped_at: retired.stopped_at.map(|at| at.to_string()).unwrap_or_default(),
             undeclared: self.store.undeclared_since().is_some(),
         })
+    }
+
+    /// Returns a page of the held hosts, by name.
+    pub async fn list_held_hosts(
+        &self,
+        caller: &Caller,
+        request: &site::ListHeldHostsRequest,
+    ) -> Result<site::HeldHosts, OpError> {
+        caller.require(Permission::Read)?;
+        let page = Page::new("held-hosts", &request.page_token, PAGE.of(request.page_size));
+        let (held, next_page_token) = page.select(self.held_hosts().await?, |record| natural_key(&record.host.name))?;
+        let hosts = held.iter().filter_map(|record| Held::of(record)).map(Held::to_proto).collect();
+        Ok(site::HeldHosts { hosts, next_page_token })
     }
 
     /// Lets a host through the interlock that holds it now, for what it holds back now.

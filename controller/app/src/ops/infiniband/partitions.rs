@@ -1,6 +1,6 @@
 //! Creates, changes, deletes and finds partitions.
 
-use fleet::{IbPartition, IbPartitionId, Instance, network::Claims};
+use fleet::{AmbiguousName, IbPartition, IbPartitionId, Instance, SiteCache, network::Claims};
 use proto::{ConfigVersion, common, forge};
 use types::{Timestamp, infiniband::PKey};
 
@@ -11,6 +11,10 @@ use crate::{
         context::Operations,
         error::{OpError, invalid},
         fields::{check_metadata, check_name, optional_version, required_tenant},
+        in_use::refusal_by_users,
+        keyed_id::KeyedId,
+        paging::Page,
+        reason::Reason,
     },
 };
 
@@ -30,25 +34,39 @@ impl Operations {
     ) -> Result<forge::IbPartition, OpError> {
         caller.require(Permission::ManageBelongings)?;
         let pool = self.fabric_settings()?.pool;
-        let config = request.config.ok_or_else(|| invalid("config", "is missing"))?;
+        let config = request.config.clone().ok_or_else(|| invalid("config", "is missing"))?;
         let tenant = caller.tenant_for(TENANT, &config.tenant_organization_id)?;
-        let metadata = named(request.metadata, &config.name)?;
+        let metadata = named(request.metadata.clone(), &config.name)?;
         let tenant = required_tenant(TENANT, tenant)?;
-        let id = request
-            .id
-            .as_ref()
-            .map(|id| partition_id("id", Some(id)))
-            .transpose()?
-            .unwrap_or_else(IbPartitionId::random);
+        let keyed_id = if request.id.is_none() { KeyedId::of(caller, &tenant, &request)? } else { None };
+        let id = match (&request.id, keyed_id) {
+            (Some(chosen), _) => partition_id("id", Some(chosen))?,
+            (None, Some(keyed_id)) => keyed_id.typed()?,
+            (None, None) => IbPartitionId::random(),
+        };
         let asked = wanted_key(&config)?;
         caller.leave_to_operators("id", request.id.is_some(), "choosing an id")?;
         caller.leave_to_operators(PKEY, asked.is_some(), "choosing a key")?;
         if let Some(key) = asked.filter(|key| !pool.contains(*key)) {
             return Err(invalid(PKEY, format_args!("{key} is outside the site's pool, {pool}")));
         }
+        // The writer is not taken for a tenant that is at its limit, unless the request may be a repeat.
+        let mut own = self.store.cached().await?.partitions.all();
+        own.retain(|partition| tenant.is(&partition.tenant));
+        if own.iter().all(|partition| partition.id != id && partition.metadata.name != metadata.name) {
+            caller.check_tenant_limit(|| own.len(), MAX_OF_TENANT, "partitions")?;
+        }
         let mut tx = self.begin(caller).await?;
         self.admit_tenant(&mut tx, caller, tenant.as_str()).await?;
         let all = tx.partitions().await?;
+        if let Some(keyed_id) = keyed_id {
+            for earlier in all.iter().filter(|earlier| tenant.is(&earlier.tenant)) {
+                if keyed_id.has_created(earlier.id)? {
+                    tx.confirm().await?;
+                    return Ok(view(earlier));
+                }
+            }
+        }
         caller.check_tenant_limit(
             || all.iter().filter(|partition| tenant.is(&partition.tenant)).count(),
             MAX_OF_TENANT,
@@ -61,7 +79,7 @@ impl Operations {
             self.store.last_restored_at().is_some() || self.store.unknown_tenant_at().is_some();
         if may_have_lost_partitions && self.fabric.last_complete_report().is_none() {
             let why = "no key is known to be free until the InfiniBand fabric has been read: try again later";
-            return Err(OpError::FailedPrecondition(why.to_owned()));
+            return Err(OpError::FailedPrecondition(why.to_owned()).because(Reason::TryAgain));
         }
         let claims = Claims::from_iter(self.fabric.claims_with(&all));
         let pkey = match asked {
@@ -76,7 +94,10 @@ impl Operations {
             IbPartition::new(id, tenant.to_string(), pkey, metadata, ConfigVersion::first(Timestamp::now().micros()));
         check_unique(&all, &partition)?;
         tx.put_partition(&partition).await?;
-        tx.describe(format!("created partition {} with the key {pkey}", partition.metadata.name));
+        tx.describe_for(
+            &partition.tenant,
+            format!("created partition {} with the key {pkey}", partition.metadata.name),
+        );
         tx.commit().await?;
         Ok(view(&partition))
     }
@@ -106,7 +127,8 @@ impl Operations {
             return Err(OpError::FailedPrecondition(format!(
                 "partition {id} is at version {}, not {wanted}",
                 partition.version
-            )));
+            ))
+            .because(Reason::StaleVersion));
         }
         if !["", &partition.tenant].contains(&config.tenant_organization_id.as_str()) {
             return Err(invalid(TENANT, "must stay as it is"));
@@ -120,8 +142,8 @@ impl Operations {
             check_unique(&tx.partitions().await?, &partition)?;
             tx.put_partition(&partition).await?;
         }
-        tx.describe(format!("changed partition {}", partition.metadata.name));
-        tx.commit().await?;
+        tx.describe_for(&partition.tenant, format!("changed partition {}", partition.metadata.name));
+        tx.commit_if_changed().await?;
         Ok(view(&partition))
     }
 
@@ -139,13 +161,17 @@ impl Operations {
             interfaces.any(|one| partition_id("", one.ib_partition_id.as_ref()).is_ok_and(|named| named == id))
         };
         let name = partition.metadata.name.clone();
-        if let Some(user) = site.all().iter().filter_map(|record| record.instance.as_ref()).find(names_it) {
-            return Err(OpError::FailedPrecondition(format!("partition `{name}` is used by instance {}", user.id)));
+        let hosts = site.hosts_using(fleet::Used::Tenant(&partition.tenant));
+        let users = hosts.iter().filter_map(|record| record.instance.as_ref()).filter(names_it);
+        if let Some(refusal) = refusal_by_users(caller, &format!("partition `{name}` is used by"), users) {
+            return Err(refusal);
         }
-        partition.is_terminating = true;
-        tx.put_partition(&partition).await?;
-        tx.describe(format!("deleted partition {name}"));
-        tx.commit().await
+        if !partition.is_terminating {
+            partition.is_terminating = true;
+            tx.put_partition(&partition).await?;
+        }
+        tx.describe_for(&partition.tenant, format!("deleted partition {name}"));
+        tx.commit_if_changed().await
     }
 
     /// The partitions that match a filter, by key.
@@ -154,6 +180,15 @@ impl Operations {
         caller: &Caller,
         filter: &forge::IbPartitionSearchFilter,
     ) -> Result<Vec<common::IbPartitionId>, OpError> {
+        Ok(self.partition_id_page(caller, filter).await?.ib_partition_ids)
+    }
+
+    /// Works like [`Self::find_partition_ids`], and also returns the token of the next page.
+    pub async fn partition_id_page(
+        &self,
+        caller: &Caller,
+        filter: &forge::IbPartitionSearchFilter,
+    ) -> Result<forge::IbPartitionIdList, OpError> {
         caller.require(Permission::ReadBelongings)?;
         let mut all = self.store.cached().await?.partitions.all();
         all.retain(|one| {
@@ -161,11 +196,13 @@ impl Operations {
                 && filter.tenant_org_id.as_ref().is_none_or(|tenant| *tenant == one.tenant)
                 && filter.name.as_ref().is_none_or(|name| *name == one.metadata.name)
         });
-        all.sort_by_key(|one| one.pkey);
-        Ok(all.iter().map(|one| one.id.into()).collect())
+        let page = Page::new("partitions", &filter.page_token, filter.page_size);
+        let (partitions, next_page_token) = page.select(all, |one| one.pkey)?;
+        let ib_partition_ids = partitions.iter().map(|one| one.id.into()).collect();
+        Ok(forge::IbPartitionIdList { ib_partition_ids, next_page_token })
     }
 
-    /// Partitions by id. Unknown ids are omitted.
+    /// Partitions by id, each once, or one by its name. Unknown ones are omitted.
     pub async fn find_partitions(
         &self,
         caller: &Caller,
@@ -176,14 +213,32 @@ impl Operations {
             return Err(invalid("ib_partition_ids", format_args!("more than {MAX_IDS} ids")));
         }
         let (site, mut found) = (self.store.cached().await?, Vec::new());
+        if let [only] = ids
+            && !only.value.is_empty()
+            && only.value.parse::<IbPartitionId>().is_err()
+        {
+            return Ok(Vec::from_iter(with_name(&site, caller, &only.value)?));
+        }
+        let mut seen = std::collections::HashSet::new();
         for (index, id) in ids.iter().enumerate() {
             let id = partition_id(&format!("ib_partition_ids[{index}]"), Some(id))?;
+            if !seen.insert(id) {
+                continue;
+            }
             found.extend(
                 site.partitions.get(&id.to_string()).iter().filter(|one| caller.sees(&one.tenant)).map(|one| view(one)),
             );
         }
         Ok(found)
     }
+}
+
+/// Returns the partition with this name that the caller sees. One that is being deleted has given up its name.
+fn with_name(site: &SiteCache, caller: &Caller, name: &str) -> Result<Option<forge::IbPartition>, OpError> {
+    let mut all = site.partitions.all();
+    all.retain(|one| caller.sees(&one.tenant) && !one.is_terminating && one.metadata.name == name);
+    let found = AmbiguousName::check(name, "partition", all, |one| (one.id.to_string(), format!("of {}", one.tenant)))?;
+    Ok(found.map(|partition| view(&partition)))
 }
 
 fn partition_id(field: &str, id: Option<&common::IbPartitionId>) -> Result<IbPartitionId, OpError> {
@@ -214,7 +269,8 @@ fn check_unique(all: &[IbPartition], partition: &IbPartition) -> Result<(), OpEr
     let mut others = all.iter().filter(|other| other.id != partition.id && !other.is_terminating);
     let name = &partition.metadata.name;
     if others.any(|other| other.tenant == partition.tenant && other.metadata.name == *name) {
-        return Err(OpError::AlreadyExists(format!("metadata.name: the tenant has a partition `{name}` already")));
+        return Err(OpError::AlreadyExists(format!("metadata.name: the tenant has a partition `{name}` already"))
+            .because(Reason::NameTaken));
     }
     Ok(())
 }

@@ -19,8 +19,9 @@ use super::{
     tenant_view::tenant_view,
 };
 use crate::{
-    network::{Wanted, allocate_sparing},
+    network::{Wanted, allocate_sparing, choose_prefix_with_room},
     ops::{
+        bounds::WantedInstances,
         caller::{Caller, Permission},
         context::Operations,
         detailed_error::{DetailedError, field_error, invalid_field},
@@ -89,6 +90,10 @@ impl Operations {
         request: forge::InstanceAllocationRequest,
     ) -> Result<forge::Instance, OpError> {
         let (wanted, site) = (self.allocation(caller, request)?, &*self.active_network()?);
+        if caller.tenant().is_some() {
+            let new = WantedInstances { config: &wanted.config, metadata: &wanted.metadata, count: 1, former: None };
+            self.check_instance_bounds(caller, &*self.store.cached().await?, new)?;
+        }
         let mut repeated = false;
         loop {
             let (wanted, rules, accepted) = (wanted.clone(), self.queries.rules_hash(), self.accepted_host(&wanted));
@@ -139,7 +144,12 @@ impl Operations {
         let mut allocated = Vec::with_capacity(wanted.len());
         let mut tx = self.begin(caller).await?;
         for (index, one) in wanted.into_iter().enumerate() {
-            let one = Allocation { spared: Arc::clone(&spared), ..one };
+            let mut one = Allocation { spared: Arc::clone(&spared), ..one };
+            // Only servers have unique names, and their tenants have not chosen a prefix.
+            if names == InstanceNames::Unique {
+                choose_prefix_with_room(&mut tx, &mut one.network).await?;
+                one.config.network = Some(one.network.clone());
+            }
             let one = self.allocate_in(&mut tx, caller, site, one, None, now).await;
             allocated.push(one.map_err(|refusal| refusal.in_batch(index))?);
         }
@@ -240,6 +250,7 @@ impl Operations {
                 format!("{id} holds address {} already", held.address),
             ));
         }
+        self.check_no_server_has(&tenant, &metadata.name)?;
         let id = id.unwrap_or_else(|| InstanceId::at(now));
         check_group(tx, &mut config, &tenant).await?;
         self.admit_infiniband(tx, &mut config, &tenant, &record).await?;
@@ -281,6 +292,7 @@ impl Operations {
             tx.put_finding(&instance.host, &installation.finding(now)).await?;
             tx.put_finding(&instance.host, &Finding::new(FindingId::NO_SYSTEM_YET, id.to_string(), now)).await?;
         }
+        tx.tell_tenant(&instance.tenant, format!("allocated instance {}", instance.id_and_name()));
         tx.note_instance(&instance, "created", &caller.to_string(), now).await?;
         let record = HostRecord { instance: Some(instance.clone()), ..record };
         Ok(Allocated { instance, record, vpcs })

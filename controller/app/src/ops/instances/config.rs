@@ -7,6 +7,7 @@ use store::Tx;
 use crate::{
     network::{SecurityGroupError, check_security_group},
     ops::{
+        bounds::MAX_CONFIG_BYTES,
         caller::Caller,
         detailed_error::{DetailedError, invalid_field},
         error::OpError,
@@ -15,9 +16,6 @@ use crate::{
         tenant_name::TenantName,
     },
 };
-
-/// Limit for a whole config in bytes, as it is stored, and sent with each list of instances.
-const MAX_CONFIG_BYTES: usize = 128 << 10;
 
 /// Checks the tenant part of a config, and returns the tenant.
 pub(super) fn check_config(config: &forge::InstanceConfig) -> Result<TenantName, DetailedError> {

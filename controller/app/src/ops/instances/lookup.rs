@@ -9,6 +9,7 @@ use types::Timestamp;
 
 use super::tenant_view::{mask_secrets, tenant_view, terminated};
 use crate::ops::{
+    bounds::instance_bytes,
     caller::{Caller, Permission, Role},
     context::Operations,
     error::{OpError, invalid},
@@ -57,7 +58,7 @@ impl Operations {
         request: &site::ListInstancesRequest,
     ) -> Result<site::ListInstancesResponse, OpError> {
         caller.require(Permission::ReadInstances)?;
-        let page = Page::new("instances", &request.page_token, PAGE.of(request.page_size));
+        let mut page = Page::new("instances", &request.page_token, PAGE.of(request.page_size));
         let after = page.after_or_plain(time_and_id::<InstanceId>)?;
         let cache = self.store.cached().await?;
         let missing = || StoreError::missing("VPC", request.vpc.escape_default());
@@ -92,6 +93,9 @@ impl Operations {
                 }
             }
             found = in_state;
+        }
+        if request.page_size > 0 {
+            page = page.fitting(found.iter().map(|(_, id)| stored_bytes(&cache, *id).unwrap_or_default()));
         }
         let next_page_token = page.end(&mut found, |position| *position);
         let ids: Vec<_> = found.into_iter().map(|(_, id)| id.into()).collect();
@@ -191,6 +195,11 @@ impl Operations {
         let is_due = networks.is_renewal_due(instance.id);
         Some(tenant_view(instance, &record, &vpcs, is_due, &self.queries))
     }
+}
+
+fn stored_bytes(site: &SiteCache, id: InstanceId) -> Option<usize> {
+    let record = site.host(&site.host_of_instance(id)?)?;
+    record.instance.as_ref().map(|instance| instance_bytes(&instance.config, &instance.metadata))
 }
 
 /// The only instance with a name that the caller sees.

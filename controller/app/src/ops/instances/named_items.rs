@@ -9,19 +9,18 @@ use super::os::normalize_image;
 use crate::{
     input::ssh_key::check_key,
     ops::{
+        bounds::item_bytes,
         caller::{Caller, Permission},
         context::Operations,
-        detailed_error::{DetailedError, invalid_field},
+        detailed_error::{DetailedError, invalid_field, name_taken},
         error::OpError,
         fields::check_name,
+        paging::{Page, page_token_error},
         reason::Reason,
         tenant_name::{Owner, TenantName},
         tenants::accounts::stored_tenant,
     },
 };
-
-/// Limit for the images and keys of a tenant together.
-const MAX_ITEMS: usize = 500;
 
 impl Operations {
     /// Stores an image of a tenant, or of the site.
@@ -31,11 +30,11 @@ impl Operations {
         request: tenants::Image,
     ) -> Result<tenants::Image, DetailedError> {
         caller.require(Permission::ManageBelongings)?;
-        let tenants::Image { name, tenant, url, sha256, sha512 } = request;
+        let tenants::Image { name, tenant, url, sha256, sha512, ca_pem, disk } = request;
         if url.contains("***") {
             return Err(invalid_field("url", "has `***` as in a response: give all of it"));
         }
-        let mut image = DiskImage { url, sha256, sha512, ..DiskImage::default() };
+        let mut image = DiskImage { url, sha256, sha512, ca_pem, disk };
         normalize_image(&mut image, "")?;
         let item = self.put_item(caller, &tenant, name, ItemContent::Image(image.clone())).await?;
         Ok(image_view(caller, &item, &image))
@@ -71,16 +70,22 @@ impl Operations {
         }
         let owner = owner_for(caller, tenant)?;
         let item = NamedItem::new(owner.as_stored().to_owned(), name, content);
+        let cached = self.store.cached().await?.items.get(owner.as_stored());
+        self.check_item_bounds(caller, cached.iter().map(Arc::as_ref), &item)?;
         let mut tx = self.begin(caller).await?;
         if let Owner::Tenant(tenant) = &owner {
             stored_tenant(&mut tx, tenant.as_str()).await?;
         }
-        let others =
-            tx.items_of(owner.as_stored()).await?.iter().filter(|it| !is(it, item.content.kind(), &item.name)).count();
-        caller.check_tenant_limit(|| others, MAX_ITEMS, "images and keys")?;
-        tx.put_item(&item).await?;
-        tx.describe(format!("set {}", describe(&item, &owner)));
-        tx.commit().await?;
+        let stored = tx.items_of(owner.as_stored()).await?;
+        if caller.only_creates() && stored.iter().any(|it| is(it, item.content.kind(), &item.name)) {
+            return Err(name_taken(&format!("an {}", item.content.kind()), &item.name));
+        }
+        self.check_item_bounds(caller, stored.iter(), &item)?;
+        if !stored.contains(&item) {
+            tx.put_item(&item).await?;
+        }
+        tx.describe_for(&item.tenant, format!("set {}", describe(&item, &owner)));
+        tx.commit_if_changed().await?;
         Ok(item)
     }
 
@@ -104,17 +109,72 @@ impl Operations {
             .find(|it| is(it, kind, &request.name))
             .ok_or_else(missing)?;
         tx.remove_item(&item).await?;
-        tx.describe(format!("deleted {}", describe(&item, &owner)));
+        tx.describe_for(&item.tenant, format!("deleted {}", describe(&item, &owner)));
         Ok(tx.commit().await?)
+    }
+
+    /// Returns the image that a name means for a tenant: its own, or else the site's.
+    pub async fn image(&self, caller: &Caller, request: &tenants::NamedRef) -> Result<tenants::Image, DetailedError> {
+        for item in self.items_named(caller, request).await? {
+            if let ItemContent::Image(image) = &item.content {
+                return Ok(image_view(caller, &item, image));
+            }
+        }
+        Err(store::StoreError::missing(ItemContent::IMAGE, request.name.escape_default()).into())
+    }
+
+    /// Returns one public key of a tenant.
+    pub async fn ssh_key(
+        &self,
+        caller: &Caller,
+        request: &tenants::NamedRef,
+    ) -> Result<tenants::SshKey, DetailedError> {
+        for item in self.items_named(caller, request).await? {
+            if let ItemContent::SshKey(key) = &item.content {
+                return Ok(tenants::SshKey {
+                    name: item.name.clone(),
+                    tenant: item.tenant.clone(),
+                    public_key: key.clone(),
+                });
+            }
+        }
+        Err(store::StoreError::missing(ItemContent::SSH_KEY, request.name.escape_default()).into())
+    }
+
+    async fn items_named(
+        &self,
+        caller: &Caller,
+        request: &tenants::NamedRef,
+    ) -> Result<Vec<Arc<NamedItem>>, DetailedError> {
+        caller.require(Permission::ReadBelongings)?;
+        let owner = owner_for(caller, &request.tenant)?;
+        let cache = self.store.cached().await?;
+        let mut items = match &owner {
+            Owner::Tenant(tenant) => usable(&cache, tenant),
+            Owner::Site => cache.items.get(owner.as_stored()),
+        };
+        items.retain(|item| item.name == request.name);
+        Ok(items)
     }
 
     /// The images that a tenant can use, or all.
     pub async fn images_detailed(&self, caller: &Caller, tenant: &str) -> Result<Vec<tenants::Image>, DetailedError> {
+        let all = tenants::TenantRef { tenant: tenant.to_owned(), ..Default::default() };
+        Ok(self.image_page(caller, &all).await?.images)
+    }
+
+    /// Returns a page of the images that a tenant can use, or of all.
+    pub async fn image_page(
+        &self,
+        caller: &Caller,
+        request: &tenants::TenantRef,
+    ) -> Result<tenants::Images, DetailedError> {
         let view = |item: &Arc<NamedItem>| match &item.content {
             ItemContent::Image(image) => Some(image_view(caller, item, image)),
             _ => None,
         };
-        Ok(self.items(caller, tenant).await?.iter().filter_map(view).collect())
+        let (items, next_page_token) = self.item_page(caller, ItemContent::IMAGE, request).await?;
+        Ok(tenants::Images { images: items.iter().filter_map(view).collect(), next_page_token })
     }
 
     /// The keys of a tenant, or all.
@@ -123,13 +183,42 @@ impl Operations {
         caller: &Caller,
         tenant: &str,
     ) -> Result<Vec<tenants::SshKey>, DetailedError> {
+        let all = tenants::TenantRef { tenant: tenant.to_owned(), ..Default::default() };
+        Ok(self.ssh_key_page(caller, &all).await?.ssh_keys)
+    }
+
+    /// Returns a page of the keys of a tenant, or of all.
+    pub async fn ssh_key_page(
+        &self,
+        caller: &Caller,
+        request: &tenants::TenantRef,
+    ) -> Result<tenants::SshKeys, DetailedError> {
         let view = |item: &Arc<NamedItem>| match &item.content {
             ItemContent::SshKey(key) => {
                 Some(tenants::SshKey { name: item.name.clone(), tenant: item.tenant.clone(), public_key: key.clone() })
             }
             _ => None,
         };
-        Ok(self.items(caller, tenant).await?.iter().filter_map(view).collect())
+        let (items, next_page_token) = self.item_page(caller, ItemContent::SSH_KEY, request).await?;
+        Ok(tenants::SshKeys { ssh_keys: items.iter().filter_map(view).collect(), next_page_token })
+    }
+
+    /// Returns a page by tenant and name, and the next page's token. In one tenant's list, the site's items come last.
+    async fn item_page(
+        &self,
+        caller: &Caller,
+        kind: &'static str,
+        request: &tenants::TenantRef,
+    ) -> Result<(Vec<Arc<NamedItem>>, String), DetailedError> {
+        let mut items = self.items(caller, &request.tenant).await?;
+        items.retain(|item| item.content.kind() == kind);
+        let is_for_one_tenant = caller.tenant_for("tenant", &request.tenant)?.is_some();
+        let key = |item: &Arc<NamedItem>| {
+            let comes_last = is_for_one_tenant && item.tenant == Owner::Site.as_stored();
+            (comes_last, item.tenant.clone(), item.name.clone())
+        };
+        let page = Page::new(kind, &request.page_token, request.page_size);
+        page.select_fitting(items, key, |item| item_bytes(item)).map_err(|_| page_token_error())
     }
 
     async fn items(&self, caller: &Caller, tenant: &str) -> Result<Vec<Arc<NamedItem>>, DetailedError> {
@@ -200,5 +289,7 @@ fn image_view(caller: &Caller, item: &NamedItem, image: &DiskImage) -> tenants::
         url: if may_use { ImageUrl::masked(&image.url) } else { ImageUrl::outline(&image.url) },
         sha256: image.sha256.clone(),
         sha512: image.sha512.clone(),
+        ca_pem: image.ca_pem.clone(),
+        disk: image.disk.clone(),
     }
 }

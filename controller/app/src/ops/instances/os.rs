@@ -16,14 +16,12 @@ use crate::{
         ssh_key, user_data,
     },
     ops::{
+        bounds::MAX_KEYS,
         context::Operations,
         detailed_error::{DetailedError, field_error, invalid_field},
         error::OpError,
     },
 };
-
-/// SSH keys that an instance may have.
-const MAX_KEYS: usize = 100;
 
 /// What a site with a boot service fulfils itself, on hosts with DPUs.
 const WITH_BOOT_SERVICE: [OthersFulfil; 6] = [

@@ -1,7 +1,7 @@
 //! Changes a running instance; its DPUs have to confirm it.
 
 use fleet::{
-    Instance, NetworkUpdate, UpdateStage,
+    Instance, InstanceId, NetworkUpdate, SiteCache, UpdateStage,
     network::{requested_prefixes, settles_for_tenant},
 };
 use proto::forge;
@@ -13,18 +13,21 @@ use super::{
     lookup::known_instance,
     os::{follow_update, keep_unsent_os, normalize_os},
     pending_update::{check_replacement, renew_host_network},
+    reserved_labels::metadata_after_update,
     services::{change_services, wanted_services},
     tenant_view::tenant_view,
 };
 use crate::{
     network::{Wanted, allocate_sparing},
     ops::{
+        bounds::WantedInstances,
         caller::{Caller, Permission},
         context::Operations,
         detailed_error::{DetailedError, invalid_field},
         error::OpError,
         fields::{check_metadata, instance_id, optional_version},
         networks::limits::check_size,
+        reason::Reason,
         restore::holdings::check_uncontested,
         tenant_name::TenantName,
     },
@@ -52,12 +55,13 @@ impl Operations {
         let tenant = check_config(&config)?;
         let network = &config.network.clone().ok_or_else(|| invalid_field("config.network", "is missing"))?;
         let metadata = request.metadata.map(check_metadata).transpose()?;
+        self.check_update_bounds(caller, &*self.store.cached().await?, id, &config, metadata.as_ref())?;
         let site = &*self.active_network()?;
         let now = Timestamp::now();
         let mut tx = self.begin(caller).await?;
         let mut instance = known_instance(&mut tx, caller, id).await?;
         let normalized = self.normalize_update(&mut tx, &mut config, &tenant, &instance).await;
-        let metadata = metadata.unwrap_or_else(|| instance.metadata.clone());
+        let metadata = metadata_after_update(&instance, &config, metadata)?;
         let changed = instance.config != config || instance.metadata != metadata;
         // A request that is repeated after a timeout has an outdated version, but changes nothing.
         if let Some(wanted) = wanted_version
@@ -65,9 +69,12 @@ impl Operations {
             && (changed || normalized.is_err())
         {
             let why = format!("instance {id} is at config version {}, not {wanted}", instance.config_version);
-            return Err(OpError::FailedPrecondition(why).into());
+            return Err(OpError::FailedPrecondition(why).because(Reason::StaleVersion).into());
         }
         normalized?;
+        if metadata.name != instance.metadata.name {
+            self.check_no_server_has(&tenant, &metadata.name)?;
+        }
         let mut prefixes = requested_prefixes(network);
         prefixes.extend(instance.all_interfaces().map(|interface| interface.prefix));
         let mut vpcs = tx.vpcs_of_prefixes(&prefixes).await?;
@@ -111,6 +118,7 @@ impl Operations {
             instance.metadata = metadata;
             instance.config_version = read_config_version.next(now.micros());
             check_size(&mut tx, site, &instance, Some(&before)).await?;
+            Box::pin(self.check_public_update(&mut tx, &before, &instance)).await?;
             tx.store_instance(&instance, read_config_version, read_instance_version).await?;
             if defers {
                 tx.renew_or_defer(vec![instance.clone()], &cause, &caller.to_string(), now).await?;
@@ -128,9 +136,53 @@ impl Operations {
         let record = tx.host_record(&instance.host).await?;
         let is_due = is_deferred || self.store.cached_now().is_none_or(|site| site.networks().is_renewal_due(id));
         let [before, after] = [read_config_version, instance.config_version].map(|version| version.number());
-        tx.describe(format!("changed instance {}: config V{before} → V{after}", instance.id_and_name()));
-        tx.commit().await?;
+        tx.describe_for(
+            &instance.tenant,
+            format!("changed instance {}: config V{before} → V{after}", instance.id_and_name()),
+        );
+        tx.commit_if_changed().await?;
         Ok(tenant_view(instance, &record, &vpcs, is_due, &self.queries))
+    }
+
+    /// Stores the operating system and the labels of `wanted` under the next version. This installs nothing.
+    pub(in crate::ops) async fn store_operating_system(
+        &self,
+        tx: &mut store::Tx,
+        before: &Instance,
+        mut wanted: Instance,
+        now: Timestamp,
+    ) -> Result<Instance, DetailedError> {
+        check_config(&wanted.config)?;
+        normalize_os(&mut wanted.config, Some(&before.config))?;
+        self.check_fulfilled(&wanted.config, Some(&before.config))?;
+        check_interfaces_serve(&wanted.config, &wanted, Some(before), self.queries.switches())?;
+        wanted.metadata = check_metadata(wanted.metadata)?;
+        wanted.config_version = before.config_version.next(now.micros());
+        let site = self.active_network()?;
+        check_size(tx, &site, &wanted, Some(before)).await?;
+        tx.store_instance(&wanted, before.config_version, before.desired_instance_version).await?;
+        self.check_keys_served(&tx.host_record(&wanted.host).await?, &wanted, Some(before))?;
+        follow_update(tx, before, now).await?;
+        Ok(wanted)
+    }
+
+    /// Refuses an update that makes an instance too large, together with the parts that it keeps.
+    fn check_update_bounds(
+        &self,
+        caller: &Caller,
+        site: &SiteCache,
+        id: InstanceId,
+        sent: &forge::InstanceConfig,
+        metadata: Option<&forge::Metadata>,
+    ) -> Result<(), DetailedError> {
+        let record = site.host_of_instance(id).and_then(|host| site.host(&host));
+        let former = record.as_ref().and_then(|record| record.instance.as_ref());
+        // The transaction reports an instance that the caller does not see.
+        let Some(stored) = former.filter(|instance| caller.sees(&instance.tenant)) else { return Ok(()) };
+        let mut config = sent.clone();
+        keep_unsent_os(&mut config, stored);
+        let metadata = metadata.unwrap_or(&stored.metadata);
+        self.check_instance_bounds(caller, site, WantedInstances { config: &config, metadata, count: 1, former })
     }
 
     /// Checks the new config of an instance, and brings it into the form in which it is stored.

@@ -1,6 +1,9 @@
 //! Creates, finds, deletes and peers VPCs, and adds and deletes their segments.
 
-use fleet::{Networks, Virtualization, Vpc, VpcId, VpcPrefix, network::Holder};
+use fleet::{
+    Networks, SiteCache, Used, Virtualization, Vpc, VpcDns, VpcId, VpcPrefix,
+    network::{Holder, parse_domain, parse_nameservers},
+};
 use ipnet::IpNet;
 use proto::site;
 use store::{StoreError, Tx};
@@ -8,21 +11,25 @@ use types::Timestamp;
 
 use crate::{
     network::{
-        VpcError, create_segment, create_vpc, delete_segment, delete_vpc, free_prefix, peer_vpcs, set_source_check,
+        VpcError, create_segment, delete_segment, delete_vpc, free_prefix, peer_vpcs, plan_vpc, set_source_check,
     },
     ops::{
         caller::{Caller, Permission},
         context::Operations,
+        detailed_error::name_taken,
         error::{OpError, invalid},
         fields::{check_name, required_tenant},
+        in_use::refusal_by_users,
+        keyed_id::KeyedId,
         paging::Page,
-        tenant_name::{TenantFilter, TenantName},
+        reason::Reason,
+        tenant_name::{ScopedName, TenantFilter, TenantName},
         tenants::accounts::check_blocks,
     },
 };
 
 /// Limit for the prefixes and segments of a VPC.
-const MAX_PREFIXES: usize = 64;
+pub(super) const MAX_PREFIXES: usize = 64;
 /// Limit for the prefixes in all VPCs of a tenant that creates them itself: each takes a VNI of the site's pool.
 const MAX_OF_TENANT: usize = 64;
 
@@ -52,6 +59,21 @@ impl Operations {
         Ok((vpcs.into_iter().map(|vpc| shown(&networks, caller, vpc)).collect(), next))
     }
 
+    /// Returns the peers of a VPC that the caller does not see, with the addresses that each of them lets in.
+    pub async fn foreign_peers(&self, caller: &Caller, vpc: &Vpc) -> Result<Vec<site::ForeignPeer>, OpError> {
+        caller.require(Permission::ReadBelongings)?;
+        let site = self.store.cached().await?;
+        let networks = site.networks();
+        let mut foreign = Vec::new();
+        for peer in vpc.peers.iter().filter_map(|peer| networks.vpc(*peer)) {
+            if caller.sees(&vpc.tenant) && !caller.sees(&peer.tenant) {
+                let prefixes = peer.prefixes.iter().flat_map(VpcPrefix::nets).map(|net| net.to_string()).collect();
+                foreign.push(site::ForeignPeer { id: peer.id.to_string(), prefixes });
+            }
+        }
+        Ok(foreign)
+    }
+
     /// Creates a VPC with its prefixes.
     pub async fn create_vpc(&self, caller: &Caller, request: &site::CreateVpcRequest) -> Result<Vpc, OpError> {
         caller.require(Permission::ManageBelongings)?;
@@ -68,25 +90,28 @@ impl Operations {
         if request.prefixes.len() > MAX_PREFIXES {
             return Err(invalid("prefixes", format!("must be 1 to {MAX_PREFIXES}")));
         }
-        let mut prefixes = parse_prefixes(&request.prefixes)?;
+        let mut prefixes = parse_prefixes("prefixes", &request.prefixes)?;
+        let dns = parse_dns(&request.nameservers, &request.domain)?;
         let virtualization: Virtualization = match request.virtualization.as_str() {
             "" => site.virtualization,
             text => text.parse().map_err(|error| invalid("virtualization", error))?,
         };
-        let (mut tx, cache) = self.begin_counting(caller).await?;
-        let blocks = self.admit_tenant(&mut tx, caller, tenant.as_str()).await?.blocks;
-        let name = caller.name_to_store(&request.name)?;
-        if caller.tenant().is_some() && find_vpc(&mut tx, caller, &request.name).await?.is_some() {
-            return Err(OpError::AlreadyExists(format!("name: there is a VPC `{}` already", request.name)));
+        // The writer is not taken for a tenant that is at its limit, unless the request may be a repeat.
+        let cached = self.store.cached().await?;
+        let is_new = cached_vpc(&cached.networks(), caller, &request.name).is_none();
+        if is_new {
+            check_prefixes_of_tenant(&cached, caller, tenant.as_str(), prefixes.len())?;
         }
-        let has = || {
-            cache.networks().vpcs().filter(|vpc| tenant.is(&vpc.tenant)).map(|vpc| vpc.prefixes.len()).sum::<usize>()
-        };
-        caller.check_tenant_limit(
-            || has() + prefixes.len().saturating_sub(1),
-            MAX_OF_TENANT,
-            "prefixes in its VPCs",
-        )?;
+        let (mut tx, cache) = self.begin_counting(caller).await?;
+        let owner = self.admit_tenant(&mut tx, caller, tenant.as_str()).await?;
+        let blocks = owner.blocks;
+        let name = caller.name_to_store(&request.name)?;
+        let keyed_id = KeyedId::of(caller, tenant, request)?;
+        if let Some(earlier) = check_name_or_repeat(&mut tx, &cache, caller, tenant, &name, keyed_id).await? {
+            tx.confirm().await?;
+            return Ok(earlier);
+        }
+        check_prefixes_of_tenant(&cache, caller, tenant.as_str(), prefixes.len())?;
         let holder = Holder::vpc(&name, tenant.as_str(), virtualization);
         let of_site = self.own_claims(&mut tx, &cache).await?;
         if prefixes.is_empty() {
@@ -98,23 +123,40 @@ impl Operations {
             })?);
         }
         check_blocks(&mut tx, caller, tenant, &holder, &prefixes).await?;
-        let created =
-            create_vpc(&mut tx, site, &name, tenant.as_str(), virtualization, &prefixes, Timestamp::now()).await;
-        let mut vpc = created.map_err(|error| told(caller, error))?;
+        let planned =
+            plan_vpc(&mut tx, site, &name, tenant.as_str(), virtualization, &prefixes, Timestamp::now()).await;
+        let mut vpc = planned.map_err(|error| told(caller, error))?;
+        if let Some(keyed_id) = keyed_id {
+            vpc.id = keyed_id.typed()?;
+        }
+        tx.add_vpc(&vpc).await.map_err(|error| OpError::from(error).for_new_name())?;
         if !request.routing_profile.is_empty() {
             vpc.routing_profile = Some(request.routing_profile.clone());
             if site.profile_of(&vpc).is_none() {
                 return Err(invalid("routing_profile", "needs a routed VPC, and a name in `fnn.routing_profiles`"));
             }
             tx.set_routing_profile(vpc.id, &request.routing_profile).await?;
+        } else if virtualization == Virtualization::Fnn
+            && let Some(profile) = &owner.routing_profile
+        {
+            vpc.routing_profile = Some(profile.clone());
+            if site.profile_of(&vpc).is_none() {
+                return Err(OpError::FailedPrecondition(format!(
+                    "the site no longer has the tenant's routing profile `{profile}`: an operator has to choose another"
+                )));
+            }
+            tx.set_routing_profile(vpc.id, profile).await?;
+        }
+        if dns != VpcDns::default() {
+            tx.put_vpc_dns(vpc.id, &dns).await?;
         }
         if request.no_source_check {
             tx.set_vpc_source_check(vpc.id, false).await?;
             vpc.source_check = false;
         }
-        self.check_fits_rollout(&vpc)?;
+        self.check_fits_rollout(caller, &vpc)?;
         of_site.check_free(&prefixes, &holder).map_err(|error| caller.tenant().map_or(error, |_| prefix_in_use()))?;
-        tx.describe(format!("created VPC {}", vpc.name));
+        tx.describe_for(&vpc.tenant, format!("created VPC {}", vpc.name));
         tx.commit().await?;
         Ok(Vpc { name: request.name.clone(), ..vpc })
     }
@@ -123,15 +165,14 @@ impl Operations {
     pub async fn peer_vpcs(&self, caller: &Caller, request: &site::PeerVpcsRequest) -> Result<(), OpError> {
         caller.require(Permission::ManageBelongings)?;
         let mut tx = self.begin(caller).await?;
-        let (one, other) =
-            (&known_vpc(&mut tx, caller, &request.vpc).await?, &known_vpc(&mut tx, caller, &request.peer).await?);
+        let one = &known_vpc(&mut tx, caller, &request.vpc).await?;
+        let other = &named_peer(&mut tx, caller, one, request).await?;
         peer_vpcs(&mut tx, one, other, !request.end, Timestamp::now()).await?;
         // What separates tenants is never refused.
         if !request.end {
             self.check_change_of(&mut tx, "peer", &[one.id, other.id]).await?;
         }
-        let did = if request.end { "ended the peering of" } else { "peered" };
-        tx.describe(format!("{did} VPCs {} and {}", one.name, other.name));
+        describe_peering(&mut tx, caller, one, other, request.end);
         tx.commit().await
     }
 
@@ -147,8 +188,8 @@ impl Operations {
         set_source_check(&mut tx, vpc, request.source_check, Timestamp::now()).await?;
         self.check_change_of(&mut tx, "source_check", &[vpc.id]).await?;
         let state = if request.source_check { "on" } else { "off" };
-        tx.describe(format!("turned the source check of VPC {} {state}", vpc.name));
-        tx.commit().await
+        tx.describe_for(&vpc.tenant, format!("turned the source check of VPC {} {state}", vpc.name));
+        tx.commit_if_changed().await
     }
 
     /// Deletes a VPC that nothing uses.
@@ -156,8 +197,10 @@ impl Operations {
         caller.require(Permission::ManageBelongings)?;
         let mut tx = self.begin(caller).await?;
         let vpc = &known_vpc(&mut tx, caller, id_or_name).await?;
-        delete_vpc(&mut tx, vpc).await.map_err(|error| told(caller, error))?;
-        tx.describe(format!("deleted VPC {}", vpc.name));
+        if let Err(error) = delete_vpc(&mut tx, vpc).await {
+            return Err(deletion_refusal(&mut tx, caller, vpc, error).await?);
+        }
+        tx.describe_for(&vpc.tenant, format!("deleted VPC {}", vpc.name));
         tx.commit().await
     }
 
@@ -167,29 +210,48 @@ impl Operations {
         caller: &Caller,
         request: &site::CreateSegmentRequest,
     ) -> Result<VpcPrefix, OpError> {
-        caller.require(Permission::Operate)?;
+        caller.require(Permission::ManageBelongings)?;
         let (site, name) = (&*self.active_network()?, &request.name);
         check_network_name(name)?;
-        let prefixes = parse_prefixes(&request.prefixes)?;
-        let cache = self.store.cached().await?;
+        let prefixes = parse_prefixes("prefixes", &request.prefixes)?;
         let nets = match prefixes[..] {
             [only] => (only, None),
             [v4 @ IpNet::V4(_), v6 @ IpNet::V6(_)] | [v6 @ IpNet::V6(_), v4 @ IpNet::V4(_)] => (v4, Some(v6)),
             _ => return Err(invalid("prefixes", "must be an IPv4 prefix, an IPv6 prefix, or one of each")),
         };
-        let mut tx = self.begin(caller).await?;
+        let (mut tx, cache) = self.begin_counting(caller).await?;
         let vpc = known_vpc(&mut tx, caller, &request.vpc).await?;
-        if vpc.prefixes.len() >= MAX_PREFIXES {
-            return Err(invalid("vpc", format!("has {MAX_PREFIXES} prefixes and segments already")));
-        }
-        check_blocks(&mut tx, caller, &TenantName::new(&vpc.tenant), &vpc.holder(), &prefixes).await?;
-        let segment = create_segment(&mut tx, site, &vpc, name, nets, Timestamp::now()).await?;
-        self.check_fits_rollout(&Vpc { prefixes: vec![segment.clone()], ..vpc.clone() })?;
-        self.own_claims(&mut tx, &cache).await?.check_free(&prefixes, &vpc.holder())?;
-        self.check_change_of(&mut tx, "prefixes", &[vpc.peers.as_slice(), &[vpc.id]].concat()).await?;
-        tx.describe(format!("added segment {name} to VPC {}", vpc.name));
+        check_may_grow(&mut tx, &cache, caller, &vpc, &prefixes, 1).await?;
+        let created = create_segment(&mut tx, site, &vpc, name, nets, Timestamp::now()).await;
+        let segment = created.map_err(|error| told(caller, error).for_new_name())?;
+        self.check_added(&mut tx, &cache, caller, &vpc, vec![segment.clone()]).await?;
+        tx.describe_for(&vpc.tenant, format!("added segment {name} to VPC {}", vpc.name));
         tx.commit().await?;
         Ok(segment)
+    }
+
+    /// Refuses prefixes that `tx` has added to a VPC, if the site has other uses for them or a DPU could not run them.
+    pub(super) async fn check_added(
+        &self,
+        tx: &mut Tx,
+        cache: &SiteCache,
+        caller: &Caller,
+        vpc: &Vpc,
+        added: Vec<VpcPrefix>,
+    ) -> Result<(), OpError> {
+        let nets: Vec<IpNet> = added.iter().flat_map(VpcPrefix::nets).collect();
+        self.check_fits_rollout(caller, &Vpc { prefixes: added, ..vpc.clone() })?;
+        if let Err(error) = self.own_claims(tx, cache).await?.check_free(&nets, &vpc.holder()) {
+            return Err(if caller.tenant().is_some() { prefix_in_use() } else { error });
+        }
+        let checked = self.check_change_of(tx, "prefixes", &[vpc.peers.as_slice(), &[vpc.id]].concat()).await;
+        match checked.map_err(OpError::from) {
+            // The instance that it names may be another tenant's, in a peer.
+            Err(OpError::FailedPrecondition(_)) if caller.tenant().is_some() => {
+                Err(OpError::FailedPrecondition("a server in the VPC or a peer would have too many rules".to_owned()))
+            }
+            other => other,
+        }
     }
 
     /// Deletes a segment. Returns why it cannot be removed yet, if a DPU may still use it.
@@ -198,21 +260,58 @@ impl Operations {
         caller: &Caller,
         request: site::DeleteSegmentRequest,
     ) -> Result<Option<String>, OpError> {
-        caller.require(Permission::Operate)?;
+        caller.require(Permission::ManageBelongings)?;
         let mut tx = self.begin(caller).await?;
         let (vpc, wanted) = (known_vpc(&mut tx, caller, &request.vpc).await?, request.segment);
         let is_meant =
             |one: &&VpcPrefix| one.name.as_ref().is_some_and(|name| *name == wanted || one.id.to_string() == wanted);
         let missing = || OpError::NotFound(format!("VPC `{}` has no segment `{}`", vpc.name, wanted.escape_default()));
         let segment = vpc.prefixes.iter().find(is_meant).ok_or_else(missing)?;
-        let held = delete_segment(&mut tx, &vpc, segment, Timestamp::now()).await?;
+        let deleted = delete_segment(&mut tx, &vpc, segment, Timestamp::now()).await;
+        let mut held = deleted.map_err(|error| told(caller, error))?;
+        if held.is_some() && caller.tenant().is_some() {
+            held = Some("the site's network has yet to confirm that nothing uses it".to_owned());
+        }
         // Asking again changes nothing while it is held.
         if !segment.deleted || held.is_none() {
-            tx.describe(format!("deleted segment {wanted} of VPC {}", vpc.name));
+            tx.describe_for(&vpc.tenant, format!("deleted segment {wanted} of VPC {}", vpc.name));
             tx.commit().await?;
         }
         Ok(held)
     }
+}
+
+/// Refuses `more` prefixes, or at least one, for a tenant that would have too many.
+fn check_prefixes_of_tenant(cache: &SiteCache, caller: &Caller, tenant: &str, more: usize) -> Result<(), OpError> {
+    let has =
+        || cache.networks().vpcs().filter(|vpc| vpc.tenant == tenant).map(|vpc| vpc.prefixes.len()).sum::<usize>();
+    caller.check_tenant_limit(|| has() + more.saturating_sub(1), MAX_OF_TENANT, "prefixes in its VPCs")
+}
+
+/// Refuses further prefixes of a VPC, which count as `more`, if they exceed a limit or are not its tenant's to take.
+pub(super) async fn check_may_grow(
+    tx: &mut Tx,
+    cache: &SiteCache,
+    caller: &Caller,
+    vpc: &Vpc,
+    prefixes: &[IpNet],
+    more: usize,
+) -> Result<(), OpError> {
+    if vpc.prefixes.len() + more > MAX_PREFIXES {
+        return Err(invalid(
+            "vpc",
+            format!("has {} prefixes and segments already, of at most {MAX_PREFIXES}", vpc.prefixes.len()),
+        ));
+    }
+    check_prefixes_of_tenant(cache, caller, &vpc.tenant, more)?;
+    Ok(check_blocks(tx, caller, &TenantName::new(&vpc.tenant), &vpc.holder(), prefixes).await?)
+}
+
+pub(super) fn parse_dns(nameservers: &[String], domain: &str) -> Result<VpcDns, OpError> {
+    let mut dns = VpcDns::default();
+    dns.nameservers = parse_nameservers(nameservers).map_err(|why| invalid("nameservers", why))?;
+    dns.domain = parse_domain(domain).map_err(|why| invalid("domain", why))?;
+    Ok(dns)
 }
 
 /// VPCs and segments are found by id or name, so a name must not be readable as an id.
@@ -222,18 +321,20 @@ fn check_network_name(name: &str) -> Result<(), OpError> {
     if is_id { Err(invalid("name", "has the form of an id, which would stand for another network")) } else { Ok(()) }
 }
 
-fn parse_prefixes(texts: &[String]) -> Result<Vec<IpNet>, OpError> {
-    let prefix =
-        |text: &String| types::Prefix::with_host_bits(text).map_err(|error| invalid("prefixes", error.about(text)));
+pub(super) fn parse_prefixes(field: &str, texts: &[String]) -> Result<Vec<IpNet>, OpError> {
+    let prefix = |text: &String| types::Prefix::with_host_bits(text).map_err(|error| invalid(field, error.about(text)));
     texts.iter().map(prefix).collect()
 }
 
 /// A refusal without the names of other tenants' VPCs, hosts and DPUs, if the caller is bound to a tenant.
-fn told(caller: &Caller, error: VpcError) -> OpError {
+pub(super) fn told(caller: &Caller, error: VpcError) -> OpError {
     let busy = |why: &str| OpError::FailedPrecondition(format!("the VPC {why}"));
     match error {
         _ if caller.tenant().is_none() => error.into(),
         VpcError::Overlap { .. } => prefix_in_use(),
+        VpcError::SegmentInUse { address, .. } => {
+            busy(&format!("still has a server at {address}")).because(Reason::InUse)
+        }
         VpcError::Peered { .. } => busy("is peered with another"),
         VpcError::Held { .. } => busy("is held until the site's network has confirmed that nothing uses it"),
         error => error.into(),
@@ -242,6 +343,97 @@ fn told(caller: &Caller, error: VpcError) -> OpError {
 
 fn prefix_in_use() -> OpError {
     OpError::AlreadyExists("prefixes: one of them is in use".to_owned())
+}
+
+/// Says why a VPC cannot be deleted, and by its reason whether waiting helps.
+async fn deletion_refusal(tx: &mut Tx, caller: &Caller, vpc: &Vpc, error: VpcError) -> Result<OpError, StoreError> {
+    let reason = match error {
+        VpcError::InUse { .. } => {
+            let mut users = tx.instances_using(Used::Vpc(vpc.id)).await?;
+            // An instance that moves to another VPC leaves this one by itself.
+            users.retain(|user| user.target_interfaces().iter().any(|interface| interface.vpc == vpc.id));
+            match refusal_by_users(caller, &format!("VPC `{}` is used by", vpc.name), &users) {
+                Some(refusal) => return Ok(refusal),
+                None => Reason::TryAgain,
+            }
+        }
+        VpcError::Held { .. } => {
+            // Only an operator frees the addresses of an instance that the site has forgotten.
+            let forgotten = tx.forgotten_addresses().await?;
+            let mut nets = vpc.prefixes.iter().flat_map(VpcPrefix::nets);
+            if nets.any(|net| forgotten.iter().any(|held| net.contains(&held.address))) {
+                Reason::InUse
+            } else {
+                Reason::TryAgain
+            }
+        }
+        VpcError::Peered { .. } => Reason::InUse,
+        _ => return Ok(told(caller, error)),
+    };
+    Ok(told(caller, error).because(reason))
+}
+
+/// Returns the other VPC of a request about a peering. A tenant ends a peering by the peer's id, whoever owns that.
+async fn named_peer(tx: &mut Tx, caller: &Caller, vpc: &Vpc, request: &site::PeerVpcsRequest) -> Result<Vpc, OpError> {
+    if request.end
+        && let Ok(id) = request.peer.parse::<VpcId>()
+        && vpc.peers.contains(&id)
+        && let Some(peer) = tx.vpcs_by_id(&[id]).await?.pop()
+    {
+        return Ok(peer);
+    }
+    known_vpc(tx, caller, &request.peer).await
+}
+
+/// Describes a changed peering so that no tenant reads the name of another's VPC.
+fn describe_peering(tx: &mut Tx, caller: &Caller, one: &Vpc, other: &Vpc, has_ended: bool) {
+    let did = if has_ended { "ended the peering of" } else { "peered" };
+    let with_names = format!("{did} VPCs {} and {}", one.name, other.name);
+    if one.tenant == other.tenant {
+        tx.describe_for(&one.tenant, with_names);
+        return;
+    }
+    let with_id = |own: &Vpc, foreign: &Vpc| format!("{did} VPC {} and another tenant's VPC {}", own.name, foreign.id);
+    tx.tell_tenant(&one.tenant, with_id(one, other));
+    tx.tell_tenant(&other.tenant, with_id(other, one));
+    tx.describe(if caller.sees(&other.tenant) { with_names } else { with_id(one, other) });
+}
+
+/// Refuses the name or the key of a new VPC if its tenant has used it. Returns the earlier VPC if the request is a repeat.
+async fn check_name_or_repeat(
+    tx: &mut Tx,
+    cache: &SiteCache,
+    caller: &Caller,
+    tenant: &TenantName,
+    name: &str,
+    keyed_id: Option<KeyedId>,
+) -> Result<Option<Vpc>, OpError> {
+    let namesake = namesake(tx, tenant, name).await?;
+    if let Some(keyed_id) = keyed_id {
+        let networks = cache.networks();
+        // The cache may not have the namesake yet.
+        for vpc in namesake.iter().chain(networks.vpcs().filter(|vpc| tenant.is(&vpc.tenant))) {
+            if keyed_id.has_created(vpc.id)? {
+                let (earlier, _peers) = shown(&networks, caller, vpc);
+                return Ok(Some(earlier));
+            }
+        }
+    }
+    match namesake {
+        // The store refuses an operator's equal name itself.
+        Some(vpc) if caller.tenant().is_some() || vpc.name != name => Err(name_taken("a VPC", &vpc.name).into()),
+        _ => Ok(None),
+    }
+}
+
+/// Returns the VPC that a tenant knows by the same name as one that would be stored as `stored`.
+async fn namesake(tx: &mut Tx, tenant: &TenantName, stored: &str) -> Result<Option<Vpc>, OpError> {
+    for name in ScopedName::as_known(stored, tenant).candidates() {
+        if let Some(vpc) = tx.find_vpc(&name).await?.filter(|vpc| tenant.is(&vpc.tenant)) {
+            return Ok(Some(vpc));
+        }
+    }
+    Ok(None)
 }
 
 /// The VPC that a request names by id or name.

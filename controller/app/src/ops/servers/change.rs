@@ -21,43 +21,51 @@ use std::collections::BTreeMap;
 
 use proto::{
     forge,
-    tenants::{Server, ServerRef, UpdateServerRequest},
+    tenants::{ReturnBrokenServerRequest, Server, ServerRef, UpdateServerRequest},
 };
 
 use super::{
     errors::with_server_field,
-    find::find_server,
-    labels::{check_unreserved, new_label},
+    find::{find_server, no_such_server},
+    labels::{PROTECTED, check_unreserved, set_label},
     request::{resolve_partition, resolve_security_group},
+    unchanged::check_unchanged,
 };
 use crate::ops::{
+    bounds::check_key_count,
     caller::{Caller, Permission},
     context::Operations,
     detailed_error::DetailedError,
-    fields::{check_version, parse_version},
+    fields::{check_description, check_label_count, check_version, parse_version, required_text},
     tenant_name::{TenantFilter, TenantName},
 };
 
 impl Operations {
-    /// Changes the security group, the partition or the labels of a server. What the request leaves out stays.
+    /// Changes the security group, the partition, the labels or the protection of a server. The rest stays.
     pub async fn update_server_detailed(
         &self,
         caller: &Caller,
         request: &UpdateServerRequest,
     ) -> Result<Server, DetailedError> {
         caller.require(Permission::ManageInstances)?;
+        check_label_count(request.labels.len())?;
+        check_key_count(request.ssh_keys.len())?;
         check_unreserved("labels", request.labels.keys())?;
         check_unreserved("remove_labels", request.remove_labels.iter())?;
         let cache = self.store.cached().await?;
         let instance = find_server(&cache, caller, &TenantFilter::from_request(&request.tenant), &request.server)?;
         let sent_version = parse_version("version", Some(&request.version))?;
+        let shown = self.server_view(&cache, caller, &instance.host).ok_or_else(|| no_such_server(&request.server))?;
+        check_unchanged(&cache, request, &instance, &shown)?;
 
         let tenant = TenantName::new(&instance.tenant);
         let mut config = instance.config;
         if let Some(name) = &request.security_group {
             config.network_security_group_id = resolve_security_group(&cache, caller, &tenant, name)?;
         }
-        if let Some(name) = &request.partition {
+        if let Some(name) = &request.partition
+            && (name.is_empty() || *name != shown.partition)
+        {
             config.infiniband = resolve_partition(&cache, &tenant, name)?;
         }
         let mut metadata = instance.metadata;
@@ -88,12 +96,34 @@ impl Operations {
         let release = forge::InstanceReleaseRequest { id: Some(id.into()), ..Default::default() };
         Ok(self.release_instance(caller, release).await?)
     }
+
+    /// Requests the release of a server, and reports a fault of its host's hardware.
+    pub async fn return_broken_server(
+        &self,
+        caller: &Caller,
+        request: &ReturnBrokenServerRequest,
+    ) -> Result<(), DetailedError> {
+        caller.require(Permission::ManageInstances)?;
+        let cache = self.store.cached().await?;
+        let id = find_server(&cache, caller, &TenantFilter::from_request(&request.tenant), &request.server)?.id;
+        check_description("details", &request.details)?;
+        let issue = forge::Issue {
+            category: forge::IssueCategory::Hardware.into(),
+            summary: required_text("summary", &request.summary)?,
+            details: request.details.clone(),
+        };
+        let release = forge::InstanceReleaseRequest { id: Some(id.into()), issue: Some(issue), ..Default::default() };
+        Ok(self.release_instance(caller, release).await?)
+    }
 }
 
-/// Removes the labels that the request removes or sets, and appends those that it sets, sorted by key.
+/// A label that the request both removes and sets is set.
 fn change_labels(labels: &mut Vec<forge::Label>, request: &UpdateServerRequest) {
-    labels.retain(|label| !request.labels.contains_key(&label.key) && !request.remove_labels.contains(&label.key));
+    labels.retain(|label| request.labels.contains_key(&label.key) || !request.remove_labels.contains(&label.key));
     for (key, value) in BTreeMap::from_iter(&request.labels) {
-        labels.push(new_label(key, value));
+        set_label(labels, key, value);
+    }
+    if let Some(protected) = request.protected {
+        set_label(labels, PROTECTED, &protected.to_string());
     }
 }

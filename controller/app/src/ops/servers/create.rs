@@ -3,7 +3,7 @@
 //! # Invariant
 //!
 //! A request creates all its servers or none. The same request returns them while none is released. It is refused if
-//! some are released, and creates new ones if all are.
+//! some are released, and creates new ones if all are. With `grow`, it creates those that are missing.
 //!
 //! # The failure that it prevents
 //!
@@ -30,25 +30,24 @@ use proto::{
 
 use super::{
     errors::with_server_field,
-    labels::{REQUEST_DIGEST, REQUEST_NAME, label},
+    existing::{completed_from, is_member, wanted_servers},
+    labels::{REQUEST_DIGEST, new_label},
+    neighbours::Location,
     placement::Demand,
     request::{allocation_template, request_digest, resolve_instance_type, server_names},
 };
-use crate::{
-    input::user_data,
-    ops::{
-        caller::{Caller, Permission},
-        context::Operations,
-        detailed_error::{DetailedError, field_error, invalid_field},
-        error::OpError,
-        fields::{instance_id, required_text, short_text},
-        instances::allocate::InstanceNames,
-        reason::Reason,
-        tenant_name::TenantName,
-        tenants::{
-            accounts::{check_quota, check_tenant_exists},
-            capacity::{count_of, hosts_of},
-        },
+use crate::ops::{
+    bounds::{WantedInstances, check_key_count},
+    caller::{Caller, Permission},
+    context::Operations,
+    detailed_error::{DetailedError, invalid_field},
+    error::OpError,
+    fields::{check_label_count, check_metadata, instance_id, required_text, short_text},
+    instances::allocate::InstanceNames,
+    tenant_name::TenantName,
+    tenants::{
+        accounts::{check_quota, check_tenant_exists},
+        capacity::{count_of, hosts_of},
     },
 };
 
@@ -69,19 +68,75 @@ impl Operations {
         let names = server_names(request)?;
         // `same` is `rack` or the key of a label, in which all chosen hosts must agree.
         short_text("same", &request.same)?;
+        short_text("placement_group", &request.placement_group)?;
+        short_text("beside", &request.beside)?;
+        short_text("request_id", &request.request_id)?;
+        check_label_count(request.labels.len())?;
+        check_key_count(request.ssh_keys.len())?;
 
         let placing = self.placing.lock().await;
         let cache = self.store.cached().await?;
         check_tenant_exists(&cache, caller, &tenant)?;
-        let ids = match find_already_created(&cache, &tenant, &names, request)? {
-            Some(ids) => ids,
-            None => Box::pin(self.allocate_servers(&cache, caller, &tenant, &names, request)).await?,
-        };
+        let ids = Box::pin(self.create_missing_servers(&cache, caller, &tenant, &names, request)).await?;
         drop(placing);
 
         let cache = self.store.cached().await?;
         let hosts = ids.into_iter().filter_map(|id| cache.host_of_instance(id));
         Ok(hosts.filter_map(|host| self.server_view(&cache, caller, &host)).collect())
+    }
+
+    /// Returns the ids of all servers that the request asks for, in the order of the names.
+    async fn create_missing_servers(
+        &self,
+        cache: &SiteCache,
+        caller: &Caller,
+        tenant: &TenantName,
+        names: &[String],
+        request: &CreateServersRequest,
+    ) -> Result<Vec<InstanceId>, DetailedError> {
+        let hosts = hosts_of(cache, tenant);
+        let mut live: Vec<&Instance> = hosts.iter().filter_map(|record| record.instance.as_ref()).collect();
+        live.retain(|instance| instance.deletion_requested_at.is_none());
+        live.sort_by(|one, other| one.metadata.name.cmp(&other.metadata.name));
+        let wanted = wanted_servers(request, names, &live)?;
+        let missing: Vec<String> =
+            wanted.iter().filter(|server| server.existing.is_none()).map(|server| server.name.clone()).collect();
+
+        let mut created = Vec::new();
+        if !missing.is_empty() {
+            created = self.allocate_servers(cache, caller, tenant, &missing, request, &live).await?;
+        }
+        let mut created = created.into_iter();
+        Ok(wanted.iter().filter_map(|server| server.existing.or_else(|| created.next())).collect())
+    }
+
+    /// Refuses a template that is too large, before it is copied for each of `count` servers.
+    fn check_template(
+        &self,
+        cache: &SiteCache,
+        caller: &Caller,
+        template: &forge::InstanceAllocationRequest,
+        count: usize,
+    ) -> Result<(), DetailedError> {
+        let metadata = &check_metadata(template.metadata.clone().unwrap_or_default())?;
+        let Some(config) = &template.config else { return Ok(()) };
+        self.check_instance_bounds(caller, cache, WantedInstances { config, metadata, count, former: None })
+    }
+
+    /// Returns the request with what it takes over from the group that it grows, if it grows one.
+    fn completed_request(
+        &self,
+        cache: &SiteCache,
+        caller: &Caller,
+        request: &CreateServersRequest,
+        live: &[&Instance],
+    ) -> CreateServersRequest {
+        if let Some(model) = live.iter().find(|instance| is_member(instance, &request.name))
+            && let Some(shown) = self.server_view(cache, caller, &model.host)
+        {
+            return completed_from(request, model, shown);
+        }
+        request.clone()
     }
 
     /// Allocates one host for each name, and returns the instances' ids in the order of the names.
@@ -92,14 +147,20 @@ impl Operations {
         tenant: &TenantName,
         names: &[String],
         request: &CreateServersRequest,
+        live: &[&Instance],
     ) -> Result<Vec<InstanceId>, DetailedError> {
         // A paused site or a missing audit reason would fail on every host, so no host is tried.
         self.store.check_pause()?;
         if let Some(author) = caller.author() {
             author.check_reason()?;
         }
+        let digest = request_digest(request);
+        let request = &self.completed_request(cache, caller, request, live);
+        let location = &Location::of_request(cache, caller, tenant, request, live)?;
         let instance_type = &resolve_instance_type(cache, &request.r#type)?;
-        let template = allocation_template(cache, caller, tenant, instance_type, request)?;
+        let mut template = allocation_template(cache, caller, tenant, instance_type, request)?;
+        template.metadata.get_or_insert_default().labels.push(new_label(REQUEST_DIGEST, &digest));
+        self.check_template(cache, caller, &template, names.len()).map_err(with_server_field)?;
         if let Some(record) = cache.tenants.get(tenant.as_str()).pop() {
             let rented = count_of(cache, tenant, instance_type);
             check_quota(&record, instance_type, rented, names.len())?;
@@ -109,7 +170,7 @@ impl Operations {
             tenant,
             count: names.len(),
             instance_type,
-            same: &request.same,
+            location,
             config: template.config.as_ref(),
             excluded_hosts: BTreeSet::new(),
         };
@@ -137,58 +198,6 @@ impl Operations {
         }
         Err(last_refusal.unwrap_or_else(|| demand.no_capacity()))
     }
-}
-
-/// Returns the servers that this request has created before, or `None` if its names are free. The request is refused if
-/// a different request has one of the names, or if only some of its own servers are left.
-fn find_already_created(
-    cache: &SiteCache,
-    tenant: &TenantName,
-    names: &[String],
-    request: &CreateServersRequest,
-) -> Result<Option<Vec<InstanceId>>, DetailedError> {
-    let hosts = hosts_of(cache, tenant);
-    let instances = hosts.iter().filter_map(|record| record.instance.as_ref());
-    let holders: Vec<&Instance> = instances.filter(|instance| holds_a_name(instance, &request.name, names)).collect();
-    let Some(first_holder) = holders.first() else { return Ok(None) };
-
-    let digest = request_digest(request);
-    let mut ids = Vec::new();
-    for name in names {
-        let created =
-            holders.iter().find(|holder| holder.metadata.name == *name && was_created_by(holder, request, &digest));
-        if let Some(instance) = created {
-            ids.push(instance.id);
-        }
-    }
-    if ids.len() == names.len() {
-        return Ok(Some(ids));
-    }
-
-    let why = if was_created_by(first_holder, request, &digest) {
-        format!("{} of the {} servers `{}` are left", holders.len(), names.len(), request.name)
-    } else {
-        format!("`{}` is taken by a different request", request.name)
-    };
-    Err(field_error(OpError::AlreadyExists, "name", why).because(Reason::NameTaken))
-}
-
-/// Returns true if an instance, or the request that created it, has a name that a new request wants. An instance that
-/// is being released holds no name.
-fn holds_a_name(instance: &Instance, request_name: &str, server_names: &[String]) -> bool {
-    if instance.deletion_requested_at.is_some() {
-        return false;
-    }
-    let is_wanted =
-        |name: &str| name == request_name || server_names.iter().any(|wanted| wanted.eq_ignore_ascii_case(name));
-    is_wanted(&instance.metadata.name) || label(instance, REQUEST_NAME).is_some_and(is_wanted)
-}
-
-/// Returns true if an equal request created the instance. The digest leaves the user data out, so that is compared too.
-fn was_created_by(instance: &Instance, request: &CreateServersRequest, digest: &str) -> bool {
-    let user_data = instance.config.os.as_ref().and_then(|os| os.user_data.as_deref());
-    label(instance, REQUEST_DIGEST) == Some(digest)
-        && user_data.unwrap_or_default() == user_data::cleaned(&request.user_data)
 }
 
 /// Completes the template for one server, whose name is also its host name.

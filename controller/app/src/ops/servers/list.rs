@@ -95,7 +95,7 @@ impl Operations {
 
     async fn server_page(&self, caller: &Caller, request: &ListServersRequest) -> Result<Servers, DetailedError> {
         let cache = self.store.cached().await?;
-        let page = Page::new("servers", &request.page_token, PAGE.of(request.page_size));
+        let mut page = Page::new("servers", &request.page_token, PAGE.of(request.page_size));
         let after: Option<SortKey> = page.after().map_err(|_| page_token_error())?;
         let hosts = rented_hosts(&cache, caller, &TenantFilter::from_request(&request.tenant));
 
@@ -120,6 +120,9 @@ impl Operations {
             if servers.len() == page.rows() as usize {
                 break;
             }
+        }
+        if request.page_size > 0 {
+            page = page.fitting(servers.iter().map(prost::Message::encoded_len));
         }
         let next_page_token = page.end(&mut servers, |last| (last.tenant.clone(), last.name.clone(), last.id.clone()));
         Ok(Servers { servers, next_page_token })
@@ -162,9 +165,12 @@ fn sort_key(instance: &Instance) -> SortKey {
     (instance.tenant.clone(), instance.metadata.name.clone(), instance.id.to_string())
 }
 
-/// Returns true if the filter is empty, or is the name of the instance or of the request that created it.
+/// Returns true if the filter is empty, or is the instance's id, its name, or that of the request that created it.
 fn matches_name(instance: &Instance, filter: &str) -> bool {
-    filter.is_empty() || instance.metadata.name == filter || label(instance, REQUEST_NAME) == Some(filter)
+    filter.is_empty()
+        || instance.metadata.name == filter
+        || label(instance, REQUEST_NAME) == Some(filter)
+        || filter.parse::<fleet::InstanceId>().is_ok_and(|id| id == instance.id)
 }
 
 /// Returns true if the filter is empty, or names a label of the instance as `KEY` or `KEY=VALUE`.

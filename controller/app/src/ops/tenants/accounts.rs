@@ -1,10 +1,9 @@
 //! Creates, changes and lists tenants, and keeps them to their quotas and blocks.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use fleet::{
     Instance, SiteCache, Tenant, Used,
-    hardware::HardwareSummary,
     network::{Claim, Claims, Holder},
 };
 use ipnet::IpNet;
@@ -27,6 +26,8 @@ use crate::ops::{
 
 /// Limit for the blocks of a tenant, and for the types in its quota.
 const MAX_ENTRIES: usize = 64;
+/// A change of one public address reads all of its tenant's again.
+const MAX_PUBLIC_ADDRESSES: u32 = 4_096;
 
 impl Operations {
     /// Creates a tenant.
@@ -49,6 +50,8 @@ impl Operations {
             return Err(error.because(Reason::NameTaken));
         }
         set_quota(&mut tenant, request.quota)?;
+        tenant.routing_profile = self.known_profile(&request.routing_profile)?;
+        set_public_address_quota(&mut tenant, request.public_address_quota)?;
         let of_site = self.own_claims(&mut tx, &site).await?;
         add_blocks(&mut tx, &of_site, &mut tenant, "blocks", &request.blocks).await?;
         tx.put_tenant(&tenant).await?;
@@ -68,6 +71,9 @@ impl Operations {
         let mut tx = self.begin(caller).await?;
         let mut tenant = stored_tenant(&mut tx, &request.tenant).await?;
         let before = tenant.clone();
+        if let Some(name) = &request.routing_profile {
+            tenant.routing_profile = self.known_profile(name)?;
+        }
         let of_site = self.own_claims(&mut tx, &site).await?;
         let edited = edit_tenant(&mut tx, &of_site, &mut tenant, &request).await;
         // An outdated version can be why the edit has failed, so it is reported first.
@@ -78,26 +84,42 @@ impl Operations {
             tenant.version = tenant.version.next(Timestamp::now().micros());
             tx.put_tenant(&tenant).await?;
         }
-        tx.describe(format!("changed tenant {}", describe(&tenant)));
-        tx.commit().await?;
+        tx.describe_for(&tenant.name, format!("changed tenant {}", describe(&tenant)));
+        tx.commit_if_changed().await?;
         Ok(view(&site, &tenant))
     }
 
-    /// Deletes a tenant that has nothing but images and keys.
+    /// Deletes a tenant that has nothing but images, keys and expired tokens.
     pub async fn delete_tenant_detailed(&self, caller: &Caller, name: &str) -> Result<(), DetailedError> {
         caller.require(Permission::Operate)?;
         self.store.check_pause()?;
         let (tx, site) = self.changes(caller)?.begin_alone().await?;
         let mut tx = tx.with_error::<OpError>();
         stored_tenant(&mut tx, name).await?;
-        if let Some(what) = belonging(&site, name) {
+        let obstacles = belongings(&site, name);
+        if !obstacles.is_empty() {
+            let what = obstacles.join(", ");
             return Err(OpError::FailedPrecondition(format!("tenant `{name}` still has {what}"))
                 .because(Reason::InUse)
                 .into());
         }
+        for expired in site.api_tokens.all().iter().filter(|token| token.tenant.as_deref() == Some(name)) {
+            tx.delete_api_token(expired).await?;
+        }
         tx.remove_tenant(name).await?;
         tx.describe(format!("deleted tenant {name}"));
         Ok(tx.commit().await?)
+    }
+
+    /// Returns the routing profile that a request names, or `None` for the site's default.
+    fn known_profile(&self, name: &str) -> Result<Option<String>, DetailedError> {
+        if name.is_empty() {
+            return Ok(None);
+        }
+        if !self.active_network()?.routed.as_ref().is_some_and(|routed| routed.profiles.contains_key(name)) {
+            return Err(invalid_field("routing_profile", "is not in `network.fnn.routing_profiles` of the site file"));
+        }
+        Ok(Some(name.to_owned()))
     }
 
     /// One tenant.
@@ -258,6 +280,14 @@ fn set_quota(tenant: &mut Tenant, quota: HashMap<String, u32>) -> Result<(), Det
     Ok(())
 }
 
+fn set_public_address_quota(tenant: &mut Tenant, quota: u32) -> Result<(), DetailedError> {
+    if quota > MAX_PUBLIC_ADDRESSES {
+        return Err(invalid_field("public_address_quota", format_args!("more than {MAX_PUBLIC_ADDRESSES}")));
+    }
+    tenant.public_address_quota = quota;
+    Ok(())
+}
+
 fn parse_block(field: &str, text: &str) -> Result<IpNet, DetailedError> {
     let block = types::Prefix::with_host_bits(text).map_err(|error| invalid_field(field, error.about(text)))?;
     if block.trunc() == block {
@@ -311,6 +341,9 @@ async fn edit_tenant(
         tenant.quota.clear();
     }
     set_quota(tenant, request.quota.clone())?;
+    if let Some(quota) = request.public_address_quota {
+        set_public_address_quota(tenant, quota)?;
+    }
     for text in &request.remove_blocks {
         let block = parse_block("remove_blocks", text)?;
         let place = tenant.blocks.iter().position(|own| *own == block);
@@ -321,10 +354,11 @@ async fn edit_tenant(
     add_blocks(tx, of_site, tenant, "add_blocks", &request.add_blocks).await
 }
 
-/// Something that keeps a tenant from being deleted.
-fn belonging(site: &SiteCache, name: &str) -> Option<String> {
+/// Names what keeps a tenant from being deleted, with one entry for each kind that it has.
+fn belongings(site: &SiteCache, name: &str) -> Vec<String> {
     let hosts = hosts_of(site, &TenantName::new(name));
-    let tokens = site.api_tokens.all();
+    let mut tokens = site.api_tokens.all();
+    tokens.retain(|token| !token.has_expired(Timestamp::now()));
     let partitions = site.partitions.all();
     let services = site.services.all();
     let networks = site.networks();
@@ -335,28 +369,52 @@ fn belonging(site: &SiteCache, name: &str) -> Option<String> {
     let services = services.iter().filter(|one| one.tenant == name).map(|one| format!("service `{}`", one.name));
     let tokens =
         tokens.iter().filter(|one| one.tenant.as_deref() == Some(name)).map(|one| format!("token `{}`", one.name));
-    instances.chain(vpcs).chain(groups).chain(partitions).chain(services).chain(tokens).next()
+    let addresses = site.public_addresses.get(name).into_iter().map(|one| format!("public address `{}`", one.name));
+    let kinds = [
+        some_of(instances),
+        some_of(addresses),
+        some_of(vpcs),
+        some_of(groups),
+        some_of(partitions),
+        some_of(services),
+        some_of(tokens),
+    ];
+    kinds.into_iter().flatten().collect()
+}
+
+/// Names the first few things of one kind, and counts the others. Returns `None` if there are none.
+fn some_of(things: impl Iterator<Item = String>) -> Option<String> {
+    const MAX_NAMED: usize = 3;
+    let things: BTreeSet<String> = things.collect();
+    let named = things.iter().take(MAX_NAMED).cloned().reduce(|all, one| format!("{all}, {one}"))?;
+    match things.len().saturating_sub(MAX_NAMED) {
+        0 => Some(named),
+        others => Some(format!("{named} and {others} more")),
+    }
 }
 
 fn describe(tenant: &Tenant) -> String {
     let quota = tenant.quota.iter().map(|(instance_type, count)| format!(", {count} × {instance_type}"));
     let blocks = tenant.blocks.iter().map(|block| format!(", {block}"));
-    format!("{}{}", tenant.name, String::from_iter(quota.chain(blocks)))
+    let addresses = match tenant.public_address_quota {
+        0 => None,
+        count => Some(format!(", {count} × public address")),
+    };
+    let profile = tenant.routing_profile.iter().map(|name| format!(", routing profile {name}"));
+    format!("{}{}", tenant.name, String::from_iter(quota.chain(blocks).chain(profile).chain(addresses)))
 }
 
 fn view(site: &SiteCache, tenant: &Tenant) -> tenants::Tenant {
-    let records = hosts_of(site, &TenantName::new(&tenant.name));
-    let mut hosts = HashMap::new();
-    for instance in records.iter().filter_map(|record| record.instance.as_ref()) {
-        *hosts.entry(type_of(instance).to_owned()).or_default() += 1;
-    }
+    let rented = site.rented_by(&tenant.name);
     tenants::Tenant {
         name: tenant.name.clone(),
         quota: tenant.quota.clone().into_iter().collect(),
         blocks: tenant.blocks.iter().map(ToString::to_string).collect(),
+        public_address_quota: tenant.public_address_quota,
+        routing_profile: tenant.routing_profile.clone().unwrap_or_default(),
         version: tenant.version.to_string(),
         created_at: tenant.created_at.to_string(),
-        hosts,
-        gpus: records.iter().filter_map(|record| HardwareSummary::gpus_of(record)).sum(),
+        hosts: rented.hosts.into_iter().collect(),
+        gpus: u32::try_from(rented.gpus).unwrap_or(u32::MAX),
     }
 }

@@ -6,17 +6,19 @@ use std::{
 };
 
 use fleet::{HostRecord, Instance, SiteCache, Tenant, Used};
-use proto::tenants::InstanceType;
+use proto::tenants::{InstanceType, InstanceTypes, TenantRef};
+use types::Timestamp;
 
 use crate::{
     ops::{
         caller::{Caller, Permission},
         context::Operations,
         detailed_error::DetailedError,
+        paging::{Page, page_token_error},
         tenant_name::{TenantFilter, TenantName},
-        vacancies::Vacancies,
+        vacancies::{Vacancies, Vacancy, is_vacant},
     },
-    rule_packs::{Availability, Blocker},
+    rule_packs::Availability,
 };
 
 /// A count is used again for this many times as long as it took, so that callers cannot keep a core busy.
@@ -25,8 +27,6 @@ const REUSE: u32 = 20;
 const CHEAP: Duration = Duration::from_millis(50);
 /// The count of a smaller site takes long only on a busy machine, so it is never kept.
 const MANY_HOSTS: usize = 100;
-/// A tenant that no rule names.
-const STRANGER: &str = "@";
 
 impl Operations {
     /// The types of the site's hosts by name, with what is left of a tenant's quota if one is meant.
@@ -57,6 +57,25 @@ impl Operations {
         Ok(types)
     }
 
+    /// Returns a page of [`Self::instance_types_detailed`].
+    pub async fn instance_type_page(
+        &self,
+        caller: &Caller,
+        request: &TenantRef,
+    ) -> Result<InstanceTypes, DetailedError> {
+        let all = self.instance_types_detailed(caller, &request.tenant).await?;
+        let page = Page::new("instance-types", &request.page_token, request.page_size);
+        let (types, next_page_token) = page.select(all, |one| one.name.clone()).map_err(|_| page_token_error())?;
+        Ok(InstanceTypes { types, next_page_token })
+    }
+
+    /// Returns the types of the site's hosts from a new count, also on a site that is large enough to keep its last one.
+    pub async fn recount_instance_types(&self, caller: &Caller) -> Result<Vec<InstanceType>, DetailedError> {
+        caller.require(Permission::Read)?;
+        *self.capacity.lock().await = None;
+        self.instance_types_detailed(caller, "").await
+    }
+
     /// The hosts that any tenant can get, and those about which each has to ask.
     async fn vacancies(&self, site: &SiteCache) -> Vacancies {
         let mut last = self.capacity.lock().await;
@@ -68,11 +87,11 @@ impl Operations {
         for record in site.after("") {
             hosts += 1;
             tokio::task::consume_budget().await;
-            let availability = self.vacancy(site, &record, STRANGER);
-            if matches!(availability, Some(Availability::Unallocatable(Blocker::Rules(_)))) {
+            let vacancy = self.vacancy(site, &record);
+            if vacancy == Vacancy::Restricted {
                 counted.restricted.push(record.host.id.clone());
             }
-            counted.add(&record, availability == Some(Availability::Free));
+            counted.add(&record, vacancy == Vacancy::Free);
         }
         let took = began.elapsed();
         *last = None;
@@ -84,18 +103,21 @@ impl Operations {
 
     /// Whether a tenant can get a host as a server now.
     pub(in crate::ops) fn is_free(&self, site: &SiteCache, stored: &HostRecord, tenant: &str) -> bool {
-        self.vacancy(site, stored, tenant) == Some(Availability::Free)
+        let is_free = |record| self.queries.availability_for(&record, tenant, false) == Availability::Free;
+        is_vacant(stored) && site.current(&stored.host.id).is_some_and(is_free)
     }
 
-    fn vacancy(&self, site: &SiteCache, stored: &HostRecord, tenant: &str) -> Option<Availability> {
-        let record = is_vacant(stored).then(|| site.current(&stored.host.id))??;
-        Some(self.queries.availability_for(&record, tenant, false))
+    fn vacancy(&self, site: &SiteCache, stored: &Arc<HostRecord>) -> Vacancy {
+        if stored.instance.is_some() {
+            return Vacancy::Unavailable;
+        }
+        match self.quiet_hosts().get(site, stored, Timestamp::now()) {
+            Some(quiet) => quiet.vacancy,
+            None => {
+                site.current(&stored.host.id).map_or(Vacancy::Unavailable, |record| Vacancy::of(&record, &self.queries))
+            }
+        }
     }
-}
-
-/// Whether a host has no instance, and a DPU, without which it cannot be in a VPC.
-pub(in crate::ops) fn is_vacant(record: &HostRecord) -> bool {
-    record.instance.is_none() && record.dpu_positions().is_some()
 }
 
 /// The type that an instance counts as.
@@ -121,6 +143,5 @@ pub(in crate::ops) fn rented_hosts(site: &SiteCache, caller: &Caller, asked: &Te
 
 /// How many hosts of a type a tenant has, including those that it is releasing.
 pub(in crate::ops) fn count_of(site: &SiteCache, tenant: &TenantName, instance_type: &str) -> usize {
-    let hosts = hosts_of(site, tenant);
-    hosts.iter().filter_map(|record| record.instance.as_ref()).filter(|one| type_of(one) == instance_type).count()
+    site.rented_by(tenant.as_str()).hosts.get(instance_type).map_or(0, |hosts| *hosts as usize)
 }

@@ -42,8 +42,7 @@ pub(super) async fn find_ib_partition_ids(
     request: Request<forge::IbPartitionSearchFilter>,
 ) -> ForgeResult<forge::IbPartitionIdList> {
     let (caller, request) = service.split(request);
-    let ids = service.ops.find_partition_ids(&caller, &request).await;
-    respond(ids.map(|ib_partition_ids| forge::IbPartitionIdList { ib_partition_ids }))
+    respond(service.ops.partition_id_page(&caller, &request).await)
 }
 
 pub(super) async fn find_ib_partitions_by_ids(

@@ -21,6 +21,14 @@ pub(super) async fn list_interlocks(
     respond(service.ops.list_interlocks(&service.caller_of(&request)).await)
 }
 
+pub(super) async fn list_held_hosts(
+    service: &SiteService,
+    request: Request<site::ListHeldHostsRequest>,
+) -> SiteResult<site::HeldHosts> {
+    let (caller, request) = service.split(request);
+    respond(service.ops.list_held_hosts(&caller, &request).await)
+}
+
 pub(super) async fn pass_interlock(
     service: &SiteService,
     request: Request<site::PassInterlockRequest>,

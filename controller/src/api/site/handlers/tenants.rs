@@ -66,18 +66,29 @@ pub(super) async fn list_instance_types(
     request: Request<tenants::TenantRef>,
 ) -> SiteResult<tenants::InstanceTypes> {
     let (caller, request) = service.split(request);
-    reasoned(
-        service
-            .ops
-            .instance_types_detailed(&caller, &request.tenant)
-            .await
-            .map(|types| tenants::InstanceTypes { types }),
-    )
+    reasoned(service.ops.instance_type_page(&caller, &request).await)
 }
 
 pub(super) async fn put_image(service: &SiteService, request: Request<tenants::Image>) -> SiteResult<tenants::Image> {
     let (caller, request) = service.split(request);
-    reasoned(service.ops.put_image_detailed(&caller, request).await)
+    let warning = app::image_format::doubt(&request.url);
+    warned(warning, reasoned(service.ops.put_image_detailed(&caller, request).await))
+}
+
+pub(super) async fn get_image(
+    service: &SiteService,
+    request: Request<tenants::NamedRef>,
+) -> SiteResult<tenants::Image> {
+    let (caller, request) = service.split(request);
+    reasoned(service.ops.image(&caller, &request).await)
+}
+
+pub(super) async fn get_ssh_key(
+    service: &SiteService,
+    request: Request<tenants::NamedRef>,
+) -> SiteResult<tenants::SshKey> {
+    let (caller, request) = service.split(request);
+    reasoned(service.ops.ssh_key(&caller, &request).await)
 }
 
 pub(super) async fn list_images(
@@ -85,7 +96,7 @@ pub(super) async fn list_images(
     request: Request<tenants::TenantRef>,
 ) -> SiteResult<tenants::Images> {
     let (caller, request) = service.split(request);
-    reasoned(service.ops.images_detailed(&caller, &request.tenant).await.map(|images| tenants::Images { images }))
+    reasoned(service.ops.image_page(&caller, &request).await)
 }
 
 pub(super) async fn delete_image(service: &SiteService, request: Request<tenants::NamedRef>) -> SiteResult<()> {
@@ -106,9 +117,7 @@ pub(super) async fn list_ssh_keys(
     request: Request<tenants::TenantRef>,
 ) -> SiteResult<tenants::SshKeys> {
     let (caller, request) = service.split(request);
-    reasoned(
-        service.ops.ssh_keys_detailed(&caller, &request.tenant).await.map(|ssh_keys| tenants::SshKeys { ssh_keys }),
-    )
+    reasoned(service.ops.ssh_key_page(&caller, &request).await)
 }
 
 pub(super) async fn delete_ssh_key(service: &SiteService, request: Request<tenants::NamedRef>) -> SiteResult<()> {

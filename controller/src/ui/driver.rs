@@ -1,0 +1,38 @@
+//! The driver `ui_counts` asks the rules about hosts ahead of time, so that the first page of a large site is quick too.
+
+use std::time::Duration;
+
+use app::{
+    drivers::{Driver, PassError, Schedule},
+    ops::Operations,
+};
+
+use super::sources::PageSources;
+
+const INTERVAL: Duration = Duration::from_secs(10);
+
+pub(crate) struct CountsDriver(Operations);
+
+impl CountsDriver {
+    pub(crate) fn new(sources: &PageSources) -> Self {
+        Self(sources.site.ops().clone())
+    }
+}
+
+#[tonic::async_trait]
+impl Driver for CountsDriver {
+    fn name(&self) -> &'static str {
+        "ui_counts"
+    }
+
+    fn schedule(&self) -> Schedule {
+        Schedule::every(INTERVAL)
+    }
+
+    async fn pass(&mut self) -> Result<(), PassError> {
+        if let Some(site) = self.0.cached_now() {
+            self.0.quiet_hosts().renew(&site, 2 * INTERVAL).await;
+        }
+        Ok(())
+    }
+}
