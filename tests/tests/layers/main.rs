@@ -30,7 +30,7 @@ const RECURSIVE_TYPES: &str = "rules: ir/snapshot";
 #[test]
 fn no_files_or_folders_import_each_other() {
     let (mut found, mut count) = (Vec::new(), 0);
-    for member in members() {
+    for member in members().into_iter().chain(["controller/terraform".to_owned()]) {
         let src = root().join(&member).join("src");
         let programs =
             fs::read_dir(src.join("bin")).into_iter().flatten().map(|bin| bin.unwrap().path().join("main.rs"));

@@ -1,0 +1,188 @@
+//! Sends requests to the site. Each is safe to repeat, and is repeated until the site decides it or the time is up.
+
+use std::time::Duration;
+
+use reqwest::{
+    Client, Method, RequestBuilder, Response, StatusCode, Url,
+    header::{AUTHORIZATION, HeaderMap, IF_NONE_MATCH, RETRY_AFTER},
+    redirect,
+};
+use serde_json::Value as Json;
+use tokio_util::sync::CancellationToken;
+use uuid::Uuid;
+
+use super::{
+    retry::{Wait, is_transient},
+    settings::{Settings, is_loopback},
+};
+use crate::{
+    error::{Error, Result, with_causes},
+    object::{Object, text},
+};
+
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
+/// The site ends a call after 120 s.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(130);
+/// A site that has never answered more likely has another address than an outage.
+const FIRST_CONTACT_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// A path is given as its segments below `/api/v1`.
+pub(crate) struct Api {
+    client: Client,
+    endpoint: Url,
+    timeout: Duration,
+    interrupted: CancellationToken,
+}
+
+impl Api {
+    pub(crate) async fn connect(settings: Settings, interrupted: CancellationToken) -> Result<Self> {
+        let Settings { endpoint, authorization, authorities, timeout } = settings;
+        let mut builder = Client::builder()
+            .user_agent(concat!("terraform-provider-rackgate/", env!("CARGO_PKG_VERSION")))
+            .default_headers(HeaderMap::from_iter([(AUTHORIZATION, authorization)]))
+            .redirect(redirect::Policy::none())
+            .connect_timeout(CONNECT_TIMEOUT)
+            .timeout(REQUEST_TIMEOUT);
+        if !authorities.is_empty() {
+            builder = builder.tls_certs_only(authorities);
+        }
+        if is_loopback(&endpoint) {
+            builder = builder.no_proxy();
+        }
+        let api = Self { client: builder.build()?, endpoint, timeout: timeout.min(FIRST_CONTACT_TIMEOUT), interrupted };
+        api.check_endpoint().await?;
+        api.check_token().await?;
+        Ok(Self { timeout, ..api })
+    }
+
+    /// A wrong path or an older controller would answer "not found" to a read, and resources would leave the state.
+    async fn check_endpoint(&self) -> Result<()> {
+        match self.list("public-addresses", "public_addresses").await {
+            Ok(_) => Ok(()),
+            Err(Error::Refused { status: StatusCode::NOT_FOUND, .. } | Error::Incomplete(_)) => {
+                Err(Error::invalid("endpoint", "is not the API of a controller of Rackgate 0.5.0 or later"))
+            }
+            Err(error) => Err(error),
+        }
+    }
+
+    /// With an operator's token, a name could stand for the resource of any tenant.
+    async fn check_token(&self) -> Result<()> {
+        let caller = self.send(self.request(Method::GET, &["caller"])?).await?;
+        if caller.text("tenant").is_empty() {
+            return Err(Error::invalid(
+                "token",
+                "must be a tenant's, from `sitectl token create NAME --tenant TENANT`",
+            ));
+        }
+        Ok(())
+    }
+
+    /// Begins a wait that ends with the provider's timeout.
+    pub(crate) fn wait(&self) -> Wait {
+        Wait::new(self.timeout, self.interrupted.clone())
+    }
+
+    pub(crate) async fn get(&self, path: &[&str]) -> Result<Option<Object>> {
+        unless_gone(self.send(self.request(Method::GET, path)?).await)
+    }
+
+    /// Returns the entries of all pages. `field` has them in a response.
+    pub(crate) async fn list(&self, path: &str, field: &'static str) -> Result<Vec<Json>> {
+        let mut entries = Vec::new();
+        let mut url = self.url(&[path])?;
+        loop {
+            let page = self.send(self.client.get(url.clone())).await?;
+            entries.extend_from_slice(page.get(field).as_array().ok_or(Error::Incomplete(field))?);
+            let token = page.text("next_page_token");
+            if token.is_empty() {
+                return Ok(entries);
+            }
+            url.query_pairs_mut().clear().append_pair("page_token", token);
+        }
+    }
+
+    /// By its key, the site tells a repetition of this request from an equal request of somebody else.
+    pub(crate) async fn post(&self, path: &[&str], body: impl Into<Json>) -> Result<Object> {
+        let request = self.request(Method::POST, path)?.header("Idempotency-Key", Uuid::new_v4().to_string());
+        self.send(request.json(&body.into())).await
+    }
+
+    pub(crate) async fn put(&self, path: &[&str], body: impl Into<Json>) -> Result<Object> {
+        self.send(self.request(Method::PUT, path)?.json(&body.into())).await
+    }
+
+    /// Creates what the path names, and fails if that exists.
+    pub(crate) async fn put_new(&self, path: &[&str], body: impl Into<Json>) -> Result<Object> {
+        self.send(self.request(Method::PUT, path)?.header(IF_NONE_MATCH, "*").json(&body.into())).await
+    }
+
+    pub(crate) async fn patch(&self, path: &[&str], body: impl Into<Json>) -> Result<Object> {
+        self.send(self.request(Method::PATCH, path)?.json(&body.into())).await
+    }
+
+    /// Succeeds also if there is nothing to delete.
+    pub(crate) async fn delete(&self, path: &[&str]) -> Result<()> {
+        unless_gone(self.send(self.request(Method::DELETE, path)?).await)?;
+        Ok(())
+    }
+
+    fn request(&self, method: Method, path: &[&str]) -> Result<RequestBuilder> {
+        Ok(self.client.request(method, self.url(path)?))
+    }
+
+    fn url(&self, path: &[&str]) -> Result<Url> {
+        // A URL drops these segments, and would then name something else.
+        if path.iter().any(|segment| matches!(*segment, "" | "." | "..")) {
+            return Err(Error::invalid("name", "must not be empty, `.` or `..`"));
+        }
+        let mut url = self.endpoint.clone();
+        url.path_segments_mut().map_err(|()| Error::invalid("endpoint", "cannot have a path"))?.extend(path);
+        Ok(url)
+    }
+
+    async fn send(&self, request: RequestBuilder) -> Result<Object> {
+        let mut wait = self.wait();
+        loop {
+            let attempt = request.try_clone().ok_or(Error::Protocol("a value that no request can carry"))?;
+            let outcome = match attempt.send().await {
+                Ok(response) => {
+                    wait.lengthen_next_pause(retry_after(&response).unwrap_or_default());
+                    read_response(response).await
+                }
+                Err(error) => Err(error.into()),
+            };
+            match outcome {
+                Err(error) if is_transient(&error) => wait.pause(with_causes(&error)).await?,
+                decided => return decided,
+            }
+        }
+    }
+}
+
+/// Returns `None` if the site itself says that there is no such resource. A proxy's 404 stays an error.
+pub(crate) fn unless_gone(outcome: Result<Object>) -> Result<Option<Object>> {
+    match outcome {
+        Err(error) if error.has_reason("not_found") => Ok(None),
+        other => other.map(Some),
+    }
+}
+
+fn retry_after(response: &Response) -> Option<Duration> {
+    let seconds = response.headers().get(RETRY_AFTER)?.to_str().ok()?;
+    seconds.parse().ok().map(Duration::from_secs)
+}
+
+async fn read_response(response: Response) -> Result<Object> {
+    let status = response.status();
+    let body: Json = serde_json::from_slice(&response.bytes().await?).unwrap_or_default();
+    if !status.is_success() {
+        // A proxy's page is not quoted, since it could repeat the request's headers.
+        let message = body["message"].as_str().unwrap_or("it gives no explanation").to_owned();
+        return Err(Error::Refused { status, reason: text(&body["reason"]).to_owned(), message });
+    }
+    if !body.is_object() && status != StatusCode::NO_CONTENT {
+        return Err(Error::Incomplete("a JSON object"));
+    }
+    Ok(body.into())
+}

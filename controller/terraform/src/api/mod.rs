@@ -1,0 +1,8 @@
+//! The client of a site's HTTP API.
+
+mod client;
+mod retry;
+mod settings;
+
+pub(crate) use client::{Api, unless_gone};
+pub(crate) use settings::{SETTINGS, Settings};

@@ -1,0 +1,78 @@
+//! What the provider has to know about one kind of resource.
+
+use async_trait::async_trait;
+
+use crate::{
+    api::Api,
+    error::Result,
+    object::Object,
+    plan::{Change, Plan},
+    schema::{Attribute, Mode, Type},
+};
+
+/// Whether a resource works. The texts are the site's explanation.
+pub(crate) enum Readiness {
+    Ready,
+    Pending(String),
+    Failed(String),
+}
+
+/// Each resource has the attributes `id` and `name`. The methods that ask the site return what it shows, by the names of
+/// the schema.
+#[async_trait]
+pub(crate) trait Resource: Send + Sync {
+    fn type_name(&self) -> &'static str;
+
+    fn schema(&self) -> &'static [Attribute];
+
+    /// Refuses a configuration. OpenTofu asks again once the unknown values are known.
+    fn validate(&self, _config: &Object) -> Result<()> {
+        Ok(())
+    }
+
+    /// Adds to a plan what the schema cannot say, or refuses the plan.
+    fn review_update(&self, _plan: &mut Plan) -> Result<()> {
+        Ok(())
+    }
+
+    fn review_deletion(&self, _prior: &Object) -> Result<()> {
+        Ok(())
+    }
+
+    fn readiness(&self, _shown: &Object) -> Readiness {
+        Readiness::Ready
+    }
+
+    /// Returns `None` if the resource is gone or is being deleted. An import may give a name for the id.
+    async fn read(&self, api: &Api, id: &str) -> Result<Option<Object>>;
+
+    /// Makes one change at the site, so that an error leaves nothing behind. A name that is taken is an error.
+    async fn create(&self, api: &Api, planned: &Object) -> Result<Object>;
+
+    /// Makes the further changes that a new resource needs.
+    async fn finish_creation(&self, _api: &Api, _created: &Object) -> Result<()> {
+        Ok(())
+    }
+
+    async fn update(&self, api: &Api, change: &Change) -> Result<Object>;
+
+    /// Returns once the resource is gone. `fault` is that of the plan.
+    async fn delete(&self, api: &Api, id: &str, fault: Option<&str>) -> Result<()>;
+}
+
+pub(crate) const ID: Attribute = Attribute::new("id", Type::Text, Mode::Output, "The site's id, or else the name.");
+pub(crate) const NAME: Attribute = Attribute::new("name", Type::Text, Mode::Required, "Unique within the tenant.");
+
+/// Gives an id to a resource that the site knows only by its name.
+pub(crate) fn with_name_as_id(mut shown: Object) -> Object {
+    shown.set("id", shown.get("name").clone());
+    shown
+}
+
+/// Explains the `state` and the `details` of a server or an address.
+pub(crate) fn describe_state(shown: &Object) -> String {
+    match shown.text("details") {
+        "" => format!("its state is `{}`", shown.text("state")),
+        details => format!("its state is `{}`: {details}", shown.text("state")),
+    }
+}

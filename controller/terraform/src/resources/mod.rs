@@ -1,0 +1,26 @@
+//! The kinds of resources.
+
+mod attachment;
+mod image;
+mod partition;
+mod public_address;
+mod security_group;
+mod server;
+mod server_plan;
+mod ssh_key;
+mod vpc;
+
+use crate::resource::Resource;
+
+pub(crate) fn all() -> Vec<Box<dyn Resource>> {
+    vec![
+        Box::new(attachment::Attachment),
+        Box::new(image::Image),
+        Box::new(partition::Partition),
+        Box::new(public_address::PublicAddress),
+        Box::new(security_group::SecurityGroup),
+        Box::new(server::Server::default()),
+        Box::new(ssh_key::SshKey),
+        Box::new(vpc::Vpc),
+    ]
+}

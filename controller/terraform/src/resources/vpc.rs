@@ -1,0 +1,126 @@
+//! A VPC.
+
+use async_trait::async_trait;
+use serde_json::{Value as Json, json};
+
+use crate::{
+    api::Api,
+    error::{Error, Result},
+    object::{Object, items, text},
+    plan::{Change, Plan},
+    resource::{ID, NAME, Resource},
+    schema::{
+        Attribute,
+        Mode::{EmptyByDefault, SiteDefault},
+        Type::{Text, TextList},
+        members, same_in_any_case, same_in_any_order,
+    },
+};
+
+const PATH: &str = "vpcs";
+const SCHEMA: &[Attribute] = &[
+    ID,
+    NAME.replacing(),
+    Attribute::new("prefixes", TextList, SiteDefault, "From the tenant's blocks. Removing one replaces the VPC.")
+        .compared_by(same_in_any_order)
+        .shown_differently(),
+    Attribute::new("virtualization", Text, SiteDefault, "`etv` is bridged, and `fnn` is routed.")
+        .shown_differently()
+        .replacing(),
+    Attribute::new("nameservers", TextList, EmptyByDefault, "Up to three, in place of the site's.").shown_differently(),
+    Attribute::new("domain", Text, EmptyByDefault, "In place of the site's.")
+        .compared_by(same_in_any_case)
+        .shown_differently(),
+    Attribute::new("security_group", Text, EmptyByDefault, "The group of the servers that have none of their own."),
+];
+
+pub(super) struct Vpc;
+
+#[async_trait]
+impl Resource for Vpc {
+    fn type_name(&self) -> &'static str {
+        "rackgate_vpc"
+    }
+
+    fn schema(&self) -> &'static [Attribute] {
+        SCHEMA
+    }
+
+    fn review_update(&self, plan: &mut Plan) -> Result<()> {
+        let Change { prior, planned } = &plan.change;
+        if !members(prior.get("prefixes")).is_subset(&members(planned.get("prefixes"))) {
+            plan.replaced_for.push("prefixes");
+        }
+        Ok(())
+    }
+
+    async fn read(&self, api: &Api, id: &str) -> Result<Option<Object>> {
+        Ok(api.get(&[PATH, id]).await?.map(to_attributes))
+    }
+
+    async fn create(&self, api: &Api, planned: &Object) -> Result<Object> {
+        let body = planned.body(&["name", "prefixes", "virtualization", "nameservers", "domain"]);
+        api.post(&[PATH], body).await.map(to_attributes)
+    }
+
+    async fn finish_creation(&self, api: &Api, created: &Object) -> Result<()> {
+        if !created.text("security_group").is_empty() {
+            set_group(api, created).await?;
+        }
+        Ok(())
+    }
+
+    async fn update(&self, api: &Api, change: &Change) -> Result<Object> {
+        let planned = &change.planned;
+        if change.changes("security_group") {
+            set_group(api, planned).await?;
+        }
+        let mut body = planned.body(&change.changed(&["nameservers", "domain"]));
+        if change.changes("nameservers") && items(planned.get("nameservers")).is_empty() {
+            body.insert("clear_nameservers".to_owned(), true.into());
+        }
+        if change.changes("prefixes") {
+            let known = items(change.prior.get("prefixes"));
+            let added = items(planned.get("prefixes")).iter().filter(|prefix| !known.contains(prefix));
+            body.insert("add_prefixes".to_owned(), added.cloned().collect());
+        }
+        if body.is_empty() {
+            return self.read(api, change.id()).await?.ok_or_else(|| Error::Missing(change.id().to_owned()));
+        }
+        api.patch(&[PATH, change.id()], body).await.map(to_attributes)
+    }
+
+    async fn delete(&self, api: &Api, id: &str, _fault: Option<&str>) -> Result<()> {
+        api.delete(&[PATH, id]).await
+    }
+}
+
+async fn set_group(api: &Api, vpc: &Object) -> Result<Object> {
+    api.put(&[PATH, vpc.text("id"), "security-group"], json!({"group": vpc.get("security_group")})).await
+}
+
+/// Lists the prefixes as a request has them, where an IPv6 prefix follows the IPv4 prefix of its segment.
+fn to_attributes(mut vpc: Object) -> Object {
+    let both_families = items(vpc.get("prefixes")).iter().flat_map(|entry| [&entry["prefix"], &entry["ipv6_prefix"]]);
+    let prefixes: Json = both_families.map(text).filter(|prefix| !prefix.is_empty()).collect();
+    vpc.set("prefixes", prefixes);
+    vpc
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::plan::plan_update;
+
+    #[test]
+    fn only_a_removed_prefix_replaces_a_vpc() {
+        for (prefixes, is_replaced) in
+            [(Json::Null, false), (json!(["10.0.2.0/24", "10.0.1.0/24"]), false), (json!(["10.0.2.0/24"]), true)]
+        {
+            let prior = json!({"prefixes": ["10.0.1.0/24"]}).into();
+            let mut plan = plan_update(SCHEMA, prior, &json!({"prefixes": prefixes}).into());
+            Vpc.review_update(&mut plan).unwrap();
+            assert_eq!(plan.replaced_for == ["prefixes"], is_replaced, "{prefixes}");
+        }
+    }
+}
