@@ -21,6 +21,17 @@ pub const WAIVERS: TypedFinding<BTreeMap<String, String>> = TypedFinding::named(
 /// Results that one message names.
 const MAX_NAMED: usize = 4;
 
+/// Returns the tests for a host that was given back as broken: those of a request, and the others of a cleanup.
+fn for_suspect_host(listed: Vec<Test>) -> Vec<Test> {
+    let mut tests: Vec<Test> = listed.iter().filter(|test| test.runs_in(Context::Request)).cloned().collect();
+    for test in listed {
+        if test.runs_in(Context::Cleanup) && tests.iter().all(|chosen| chosen.name != test.name) {
+            tests.push(test);
+        }
+    }
+    tests
+}
+
 /// What the cache has of a run.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
@@ -77,6 +88,9 @@ impl RunSummary {
             // Of two entries with that name, the one for requests.
             tests.sort_by_key(|test| !test.runs_in(Context::Request));
             tests.truncate(1);
+        } else if self.context == Context::Cleanup && record.reported_issue().is_some() {
+            tests.retain(|test| test.is_for(sku));
+            tests = for_suspect_host(tests);
         } else {
             tests.retain(|test| test.is_for(sku) && test.runs_in(self.context));
         }

@@ -3,12 +3,14 @@
 
 mod decommission;
 mod rollout;
+mod servers;
 
 use attestation::Challenged;
 use fleet::{HostRecord, TypedFinding};
 
 pub(crate) use decommission::{DHCP_REPORTS, DhcpReport, DhcpReports, FACTORY_RESET, is_factory_reset};
 pub(crate) use rollout::{DatedMark, Given, Reached};
+pub(crate) use servers::{KeyedRequest, OPERATOR_STOP};
 
 /// The challenge that the host's next quote has to answer, whatever comes of that.
 pub(crate) const CHALLENGED: TypedFinding<Challenged> = TypedFinding::named("boot.challenged");

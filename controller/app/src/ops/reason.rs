@@ -26,12 +26,18 @@ pub enum Reason {
     Forbidden,
     /// Something still depends on the resource.
     InUse,
+    /// The server is protected against deletion and reinstallation.
+    Protected,
+    /// Only a reinstallation, which overwrites the server's system, can make this change.
+    NeedsReinstall,
     /// The state of the site does not allow it, and no other reason fits.
     Refused,
     /// The same call can succeed later.
     TryAgain,
     /// The controller or its database has failed.
     Internal,
+    /// The credentials are missing, or are not valid.
+    Unauthenticated,
 }
 
 impl Reason {
@@ -50,9 +56,12 @@ impl Reason {
             Self::Invalid => "invalid",
             Self::Forbidden => "forbidden",
             Self::InUse => "in_use",
+            Self::Protected => "protected",
+            Self::NeedsReinstall => "needs_reinstall",
             Self::Refused => "refused",
             Self::TryAgain => "try_again",
             Self::Internal => "internal",
+            Self::Unauthenticated => "unauthenticated",
         }
     }
 }

@@ -1,5 +1,6 @@
 //! Derives from a host's records what people are told about it.
 
+pub(crate) mod conditions;
 pub(crate) mod cycles;
 pub mod dpu_health;
 pub mod explanation;

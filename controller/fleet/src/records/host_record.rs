@@ -185,6 +185,15 @@ impl HostRecord {
         self.times().any(|at| at > now)
     }
 
+    /// Returns the time for a new request. After the clock was set back, that is just after the host's other times, so
+    /// that the request is still the newest once they are all corrected.
+    pub fn time_for_request(&self, now: Timestamp) -> Timestamp {
+        match self.times().max() {
+            Some(last) if last > now => Timestamp::from_micros(last.micros().saturating_add(1)),
+            _ => now,
+        }
+    }
+
     /// All timestamps in it that rules read.
     pub fn times(&self) -> impl Iterator<Item = Timestamp> {
         let life = &self.life;
@@ -196,12 +205,22 @@ impl HostRecord {
             .chain(self.findings.values().flatten().map(|finding| finding.at))
             .chain(self.observations.values().map(|seen| seen.observed_at))
             .chain(self.requests.iter().map(|request| request.at))
+            .chain(self.instance.iter().map(|instance| instance.created_at))
             .chain(self.instance.iter().filter_map(|instance| instance.deletion_requested_at))
             .chain(self.actions.iter().flat_map(|action| [Some(action.intended_at), action.finished_at]).flatten())
     }
 }
 
 impl HostRecord {
+    /// The source of the health report about an issue that came with a release.
+    pub const ISSUE_SOURCE: &str = "tenant-reported-issue";
+
+    /// Returns the alert of a host that was given back as broken, until an operator removes it.
+    pub fn reported_issue(&self) -> Option<&types::HealthAlert> {
+        let reports = self.health.get(&self.host.id)?;
+        reports.iter().find(|applied| applied.report.source == Self::ISSUE_SOURCE)?.report.alerts.first()
+    }
+
     /// When the first of the reports on the host, its DPUs and its rack expires.
     pub fn next_report_expiry(&self) -> Option<Timestamp> {
         let reports = self.health.values().flatten().chain(&self.rack_health);

@@ -105,6 +105,18 @@ fn operation(binding: &Binding, schemas: &mut Schemas<'_>) -> Value {
     if rpc.name() == "AllocateInstance" {
         parameters.push(header(proto::IDEMPOTENCY_KEY, "A repeat with this text returns the same instance."));
     }
+    if ["AllocateInstances", "CreateVpc", "CreateIBPartition"].contains(&rpc.name()) {
+        parameters.push(header(
+            proto::IDEMPOTENCY_KEY,
+            "A repeat with this text returns what the first request has created.",
+        ));
+    }
+    if ["PutSecurityGroup", "PutImage", "PutSshKey"].contains(&rpc.name()) {
+        parameters.push(header("if-none-match", "With `*`, the request only creates: a name in use is refused."));
+    }
+    if ["RestartServer", "ReinstallServer"].contains(&rpc.name()) {
+        parameters.push(header(proto::IDEMPOTENCY_KEY, "A repeat with this text does nothing."));
+    }
     if [Method::PUT, Method::PATCH].contains(&binding.method) && binding.version_field().is_some() {
         parameters.push(header("if-match", "The version that was read. A change is refused at any other."));
     }
@@ -164,12 +176,12 @@ fn json_content(schema: Value) -> Value {
 fn error_schema() -> Value {
     json!({
         "type": "object",
-        "required": ["code", "message"],
+        "required": ["code", "message", "reason"],
         "properties": {
             "code": { "type": "string", "description": "The name of a gRPC status code, e.g. `NOT_FOUND`." },
             "message": { "type": "string", "description": "The cause, for people." },
-            "reason": { "type": "string", "description": "For tenants and servers: a word that stays, e.g. `no_capacity`." },
-            "field": { "type": "string", "description": "With `reason`: the field that has caused it, if one has." },
+            "reason": { "type": "string", "description": "The cause, for programs: a word that stays, e.g. `no_capacity`." },
+            "field": { "type": "string", "description": "The field that has caused it, if the operation names one." },
         },
         "additionalProperties": false,
     })

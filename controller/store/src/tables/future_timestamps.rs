@@ -21,7 +21,8 @@ const OF_A_MACHINE: [&str; 3] = [
 ];
 
 /// Timestamps of a host, by its id.
-const OF_A_HOST: [&str; 6] = [
+const OF_A_HOST: [&str; 7] = [
+    "UPDATE instances SET created_at = $1 WHERE created_at = $2 AND host_id = $3",
     "UPDATE instances SET deletion_requested_at = $1 WHERE deletion_requested_at = $2 AND host_id = $3",
     "UPDATE requests SET at = $1 WHERE at = $2 AND host_id = $3",
     "UPDATE actions SET intended_at = $1 WHERE intended_at = $2 AND host_id = $3",
@@ -47,6 +48,7 @@ impl Tx {
         let record = self.host_record(host).await?;
         let now = Timestamp::now();
         let back = clamped(record.times(), now);
+        self.pin_usage_times(&record, now).await?;
         let machines: Vec<&MachineId> = record.dpus.iter().map(|dpu| &dpu.id).chain([host]).collect();
         for (from, to) in &back {
             for machine in &machines {

@@ -164,3 +164,12 @@ async fn an_image_with_a_single_result_passes_only_where_the_site_lists_no_tests
         assert_eq!(outcomes(&site).await, [expected]);
     }
 }
+
+#[tokio::test]
+async fn a_host_that_was_given_back_as_broken_gets_the_tests_of_a_request_too() {
+    let database = Database::sqlite();
+    let site = site(&database, &TESTS.replace("{test: disks}", "{test: disks, contexts: [cleanup]}")).await;
+    let alerts = vec![crate::support::alert("TenantReportedIssue", "", &[])];
+    site.put_report(&host(1), "tenant-reported-issue", forge::HealthReportApplyMode::Merge, alerts).await.unwrap();
+    assert_eq!(take(&site).await.1, "memory 3600, disks 0");
+}

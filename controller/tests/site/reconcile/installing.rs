@@ -1,5 +1,6 @@
 //! A tenant's operating system, from the allocation to the release, as the DPU's agent relays it.
 
+mod servers;
 mod setup;
 
 use controller::{Timestamp, store::RequestKind};

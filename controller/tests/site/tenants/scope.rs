@@ -14,13 +14,18 @@ use crate::{
 };
 
 /// All that a tenant may call. Whoever adds one has to make it keep to `Caller::sees`, and give the walk its values.
-const OF_TENANTS: &str = "AllocateInstance AllocateInstances AttachSecurityGroup CreateIBPartition CreateServers CreateVpc \
+const OF_TENANTS: &str = "AttachPublicAddress CreatePublicAddress DeletePublicAddress DetachPublicAddress \
+    GetPublicAddress ListPublicAddresses \
+    AllocateInstance AllocateInstances AttachSecurityGroup CreateIBPartition CreateServers CreateVpc \
     DeleteIBPartition DeleteImage DeleteSecurityGroup DeleteServer DeleteSshKey DeleteVpc FindIBPartitionIds \
     FindIBPartitionsByIds FindInstanceIds FindInstancesByIds GetCaller GetInstanceHistory GetSecurityGroup GetServer GetTenant \
     GetVpc InvokeInstancePower ListActs ListImages ListInstanceTypes ListInstances ListSecurityGroups ListServers ListSshKeys \
     ListTenants ListUsage ListVpcs ListWipes OpenInstanceConsole PeerVpcs PutImage PutSecurityGroup PutSshKey \
     ReadInstanceConsoleLog ReleaseInstance StartServer StopServer UpdateIBPartition UpdateInstanceConfig UpdateSecurityGroup \
-    UpdateServer Version WriteConsole";
+    UpdateServer Version WriteConsole \
+    ReinstallServer RestartServer ReturnBrokenServer \
+    CreateSegment DeleteSegment UpdateVpc \
+    CreateApiToken GetImage GetSshKey ListApiTokens RevokeApiToken";
 
 /// What a request names.
 struct Names {
@@ -39,6 +44,7 @@ impl Names {
         let text = |value: &Value| value.as_str().unwrap().to_owned();
         let vpc = acme.must("POST vpcs", json!({ "name": "mine" })).await;
         acme.must("PUT security-groups/mine", json!({})).await;
+        acme.must("POST tokens", json!({ "name": "mine", "role": "tenant" })).await;
         acme.must("PUT ssh-keys/mine", json!({ "public_key": KEY })).await;
         acme.must("PUT images/mine", json!({ "url": "https://acme.example/os", "sha256": "ab".repeat(32) })).await;
         let partition = acme.must("POST ib-partitions", json!({ "config": { "name": "mine" } })).await;
@@ -143,7 +149,7 @@ async fn everything_of(acme: &Client) -> Vec<Value> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn to_a_tenant_all_of_another_is_as_if_it_did_not_exist() {
     let Market { site, acme, globex, operator, .. } =
-        Market::with(&Database::sqlite(), "calls_per_second = 10000").await;
+        Market::with(&Database::sqlite(), "calls_per_second = 10000\nmax_tokens = 9").await;
     operator.must("PATCH tenants/globex", json!({ "add_blocks": ["10.66.0.0/16"] })).await;
     let (theirs, unknown, channel) = (Names::of_acme(&acme).await, Names::unknown(), site.channel(None));
     let before = everything_of(&acme).await;
@@ -207,12 +213,6 @@ async fn a_tenant_cannot_choose_what_is_the_operators() {
     operator.must("POST vpcs/blue@acme/peerings", json!({ "peer": "blue@globex" })).await;
     assert_eq!(globex.get("vpcs/blue").await["peers"], json!([]));
     assert_eq!(globex.call("DELETE vpcs/blue", Value::Null).await.1["message"], "the VPC is peered with another");
-
-    // An issue is recorded, but keeps no host from other tenants.
-    let id = acme.must("POST instances", instance(json!({}))).await["id"]["value"].clone();
-    acme.must(&format!("DELETE instances/{}?issue.summary=slow", id.as_str().unwrap()), Value::Null).await;
-    let reports = operator.get(&format!("machines/{}/health-reports", host(1))).await.to_string();
-    assert!(reports.contains("TenantReportedIssue") && !reports.contains("PreventAllocations"), "{reports}");
     site.daemon.stop().await;
 }
 

@@ -166,8 +166,8 @@ async fn no_race_exceeds_a_quota_or_fulfils_a_request_twice(database: &Database)
     assert_eq!(acme.must("POST instances", any).await["instance_type_id"], "cpu");
     assert_eq!(each(&acme.get("usage").await["records"], "tenant"), "acme acme acme acme");
     assert_eq!(
-        each(&globex.get("audit-events").await["acts"], "what"),
-        "allocated 2 instances created VPC blue@globex"
+        each(&globex.get("audit-events?author=token:globex").await["acts"], "what"),
+        "allocated 2 instances created VPC blue"
     );
     site.daemon.stop().await;
 }
@@ -183,6 +183,10 @@ async fn sitectl_works_with_a_tenants_token_and_with_a_portals() {
         (&market.acme, "ib list", "fast"),
         (&market.acme, "server create train --count 2 --type gpu-8 --vpc green", "train-2"),
         (&market.acme, "server update train-1 --label job=7", "job=7"),
+        (&market.acme, "server create train --count 3 --grow --protected --type gpu-8 --vpc green", "train-3"),
+        (&market.acme, "server show train-3", "protected         true"),
+        (&market.acme, "server update train-3 --protected false", "train-3"),
+        (&market.acme, "server delete train-3 --broken hangs", "train-3 is being deleted"),
         (&market.acme, "instance create --host any --vpc blue --name db", "provisioning"),
         (&market.acme, "instance show db", "acme"),
         (&market.acme, "instance history db", "created"),

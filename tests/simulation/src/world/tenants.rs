@@ -34,8 +34,6 @@ pub(crate) struct AcceptedRestart {
     pub(crate) boots: u32,
     /// How often the database had gone back. A restore drops open restarts (docs/recovery.md).
     pub(crate) replacements: u32,
-    /// The server's time of creation was in the future.
-    pub(crate) is_before_creation: bool,
 }
 
 impl Server {
@@ -72,6 +70,8 @@ impl Freshness {
 pub(crate) struct Tenants {
     /// The oldest comes first.
     pub(crate) servers: Vec<Server>,
+    /// The name server that each of these servers, by id, has yet to be offered by its DPU.
+    pub(crate) new_nameservers: BTreeMap<String, String>,
     /// Each tenant's security groups, by their names.
     pub(crate) groups: BTreeMap<String, BTreeMap<String, SecurityGroup>>,
     /// The indexes of the hosts that an operator has quarantined.
@@ -80,6 +80,8 @@ pub(crate) struct Tenants {
     pub(crate) reported_broken: BTreeSet<usize>,
     /// Counts the names that episodes have drawn for servers.
     pub(crate) names: u32,
+    /// A tenant has taken a public address at some time.
+    pub(crate) uses_public_addresses: bool,
     /// Counts the requests of tenants.
     pub(crate) requests: u64,
     /// When tenants next look for servers that they have given back in vain.

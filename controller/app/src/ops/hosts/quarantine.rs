@@ -35,7 +35,7 @@ impl Operations {
         let record = self.store.cached().await?.current(host);
         let may_be_fenced = self.store.paused_since().is_some()
             || record.is_some_and(|record| unknown_tenant_risk(&record, self.store.undeclared_since()).is_some());
-        let tx = self.begin_even_if_paused(caller).await?;
+        let tx = self.begin_urgent(caller, store::Reserve::All).await?;
         change_quarantine(tx, host, Some(Quarantine { reason }), may_be_fenced).await
     }
 
@@ -65,10 +65,20 @@ async fn change_quarantine(
         )));
     }
     tx.set_host_network(id, host.desired_network_version, host.use_admin_network, wanted.as_ref(), now).await?;
+    if host.quarantine.is_some() != wanted.is_some()
+        && let Some(instance) = tx.instance_on(id).await?
+    {
+        let cause = if wanted.is_some() { "quarantined by the site's operators" } else { "quarantine ended" };
+        tx.note_instance(&instance, cause, "an operator", now).await?;
+    }
     if for_fenced {
         tx.put_finding(id, &Finding::new(FindingId::FENCED_QUARANTINE, true, now)).await?;
     } else if wanted.is_none() {
         tx.remove_finding(id, FindingId::FENCED_QUARANTINE).await?;
+    }
+    if let Some(instance) = tx.instance_on(id).await? {
+        let did = if wanted.is_some() { "quarantined" } else { "ended the quarantine of" };
+        tx.tell_tenant(&instance.tenant, format!("{did} instance {}", instance.id_and_name()));
     }
     tx.describe(if wanted.is_some() { "quarantined the host" } else { "ended the quarantine" });
     tx.commit().await?;

@@ -2,6 +2,7 @@
 
 use fleet::{HostRecord, Request, RequestKind, UpdateSlot};
 use proto::site;
+use store::Tx;
 use types::Timestamp;
 
 use super::{
@@ -10,6 +11,7 @@ use super::{
 };
 use crate::{
     facts,
+    findings::OPERATOR_STOP,
     ops::{
         caller::{Caller, Permission},
         context::Operations,
@@ -39,9 +41,12 @@ impl Operations {
             check_plan(plan, &record)?;
         }
         if request.withdraw {
-            tx.remove_request(&host.id, wanted.kind).await?;
+            if record.request(wanted.kind).is_some() {
+                tx.remove_request(&host.id, wanted.kind).await?;
+            }
         } else {
-            let mut asked = Request { kind: wanted.kind, at: Timestamp::now(), author: caller.name(), arguments };
+            let at = record.time_for_request(Timestamp::now());
+            let mut asked = Request { kind: wanted.kind, at, author: caller.name(), arguments };
             if let Some(why) = refusal(&self.queries, &record, &asked) {
                 return Err(OpError::FailedPrecondition(format!("{} {why}", host.name)));
             }
@@ -56,15 +61,42 @@ impl Operations {
                 asked = slot.note_in(asked);
             }
             tx.put_request(&host.id, &asked).await?;
+            note_interruption(&mut tx, &record, &asked).await?;
         }
         crate::network::renew_for_site_image(&mut tx, &record, Timestamp::now()).await?;
         if plan.is_some_and(|plan| plan.dry_run) {
             return Ok(());
         }
         let did = if request.withdraw { "withdrew the request" } else { "requested" };
+        if let Some(instance) = &record.instance {
+            tx.tell_tenant(
+                &instance.tenant,
+                format!("instance {}: {did} {}{operation}", instance.id_and_name(), wanted.kind),
+            );
+        }
         tx.describe(format!("{did} {}{operation}", wanted.kind));
-        tx.commit().await
+        tx.commit_if_changed().await
     }
+}
+
+/// Adds a request that interrupts the host's instance to that instance's history.
+async fn note_interruption(tx: &mut Tx, record: &HostRecord, asked: &Request) -> Result<(), OpError> {
+    let Some(instance) = &record.instance else { return Ok(()) };
+    let now = Timestamp::now();
+    let what = match (asked.kind, asked.argument("operation")) {
+        (RequestKind::Maintenance, Some("power_off")) => {
+            tx.put_finding(&record.host.id, &OPERATOR_STOP.finding(&instance.id, now)).await?;
+            "stop"
+        }
+        (RequestKind::Maintenance, Some("power_on")) => "start",
+        (RequestKind::Maintenance, Some("power_cycle")) | (RequestKind::InstanceReboot, _) => "restart",
+        (RequestKind::CustomIpxe, _) => "reinstallation",
+        (RequestKind::HostReprovision | RequestKind::DpuReprovision, _) if asked.is_approved() => "update",
+        (RequestKind::ForceDelete, _) => "deletion",
+        _ => return Ok(()),
+    };
+    let cause = format!("{what} requested by the site's operators");
+    Ok(tx.note_instance(instance, &cause, "an operator", now).await?)
 }
 
 /// Refuses a request for a host that is not as it was when somebody agreed to it.

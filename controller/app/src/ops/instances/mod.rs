@@ -15,6 +15,8 @@ pub(super) mod placement;
 pub(super) mod power;
 mod release;
 mod repeats;
+mod reported_issue;
+pub(super) mod reserved_labels;
 pub(super) mod services;
 mod tenant_view;
 mod update;

@@ -131,21 +131,27 @@ impl Operations {
         }
         // States and numbers of hosts are the operators'.
         let skipped = if caller.role().is_for_tenants() { SkippedHosts::default() } else { skipped };
-        Err(OpError::FailedPrecondition(skipped.describe(&request)))
+        Err(OpError::FailedPrecondition(skipped.describe(&request)).because(Reason::NoCapacity))
     }
 
-    /// Returns each host once, by name, but the free ones with an unproven fleet configuration after all others.
+    /// Returns each host once, by name. The free ones with an unproven fleet configuration come after the others, and
+    /// those that were given back as broken come last.
     fn hosts_by_preference<'a>(&'a self, site: &'a SiteCache) -> impl Iterator<Item = Arc<HostRecord>> + Send + 'a {
         let mut by_name = site.after("").fuse();
         let mut unproven = VecDeque::new();
+        let mut reported = VecDeque::new();
         std::iter::from_fn(move || {
             for record in by_name.by_ref() {
+                if record.reported_issue().is_some() {
+                    reported.push_back(record);
+                    continue;
+                }
                 if record.instance.is_some() || !self.has_unproven_config(&record) {
                     return Some(record);
                 }
                 unproven.push_back(record);
             }
-            unproven.pop_front()
+            unproven.pop_front().or_else(|| reported.pop_front())
         })
     }
 

@@ -8,15 +8,17 @@ use rules::Purpose;
 use store::Tx;
 use types::Timestamp;
 
-use super::{lookup::known_instance, tenant_view::unapproved_updates};
+use super::{lookup::known_instance, reserved_labels::check_unprotected, tenant_view::unapproved_updates};
 use crate::{
     facts,
     interlocks::Unreadable,
     ops::{
         caller::{Caller, Permission},
         context::Operations,
+        detailed_error::DetailedError,
         error::{OpError, invalid},
         fields::{instance_id, machine_id},
+        reason::Reason,
     },
     status::dpu_health::silent_dpus,
 };
@@ -32,28 +34,14 @@ impl Operations {
         let mut tx = self.begin(caller).await?;
         let instance = named_instance(&mut tx, caller, &request).await?;
         let record = tx.host_record(&instance.host).await?;
-        let refuse = |why: &str| Err(OpError::FailedPrecondition(format!("instance {} {why}", instance.id)));
-        let state = &record.life.state;
-        if instance.deletion_requested_at.is_some() {
-            return refuse("is being deleted");
-        }
-        let rules = self.queries.rules().of(&record);
-        if Unreadable::first(&record).is_some() {
-            return refuse("cannot be restarted until the site's operators have repaired the records of its host");
-        }
-        if !rules.is_for(Purpose::InUse, state) && !rules.is_for(Purpose::NetworkUpdate, state) {
-            if rules.first_state_for(Purpose::InUse).is_none() {
-                return refuse(
-                    "cannot be restarted until the site's operators have given a state the purpose `in_use`",
-                );
-            }
-            return refuse("cannot be restarted while the site works on its host: try again later");
-        }
-        let asked = |kind| Request { kind, at: now, author: caller.name(), arguments: BTreeMap::new() };
+        let subject = format!("instance {}", instance.id);
+        self.check_restartable(&record, &instance, &subject)?;
+        let asked = |kind| new_request(caller, &record, kind);
         let mut causes = Vec::new();
         if request.boot_with_custom_ipxe {
             if instance.config.os.as_ref().is_none_or(|os| os.variant.is_none()) {
-                return refuse("has neither an image nor an iPXE script to install");
+                let why = format!("{subject} has neither an image nor an iPXE script to install");
+                return Err(OpError::FailedPrecondition(why));
             }
             tx.put_request(&instance.host, &self.reinstallation(&record, asked(RequestKind::CustomIpxe))?).await?;
             causes.push("reinstallation requested");
@@ -73,33 +61,83 @@ impl Operations {
         }
         // Each of the others restarts the host.
         if causes.is_empty() {
-            if !rules.states().any(|state| rules.state_reads(state, "instance.reboot_requested")) {
-                return refuse("cannot be restarted until the site's operators have run `sitectl rules upgrade`");
-            }
+            self.check_rules_restart(&record, &subject)?;
             tx.put_request(&instance.host, &asked(RequestKind::InstanceReboot)).await?;
             causes.push("restart requested");
         }
         let cause = causes.join(", ");
         tx.note_instance(&instance, &cause, &caller.to_string(), now).await?;
-        tx.describe(format!("instance {}: {cause}", instance.id_and_name()));
+        tx.describe_for(&instance.tenant, format!("instance {}: {cause}", instance.id_and_name()));
         tx.commit().await
     }
 
+    /// Refuses a restart or a reinstallation that the host cannot begin now. `subject` names the instance in refusals.
+    pub(in crate::ops) fn check_restartable(
+        &self,
+        record: &HostRecord,
+        instance: &Instance,
+        subject: &str,
+    ) -> Result<(), OpError> {
+        let refusal = |why: &str| OpError::FailedPrecondition(format!("{subject} {why}"));
+        if instance.deletion_requested_at.is_some() {
+            return Err(refusal("is being deleted"));
+        }
+        if Unreadable::first(record).is_some() {
+            return Err(refusal(
+                "cannot be restarted until the site's operators have repaired the records of its host",
+            ));
+        }
+        let rules = self.queries.rules().of(record);
+        let state = &record.life.state;
+        if rules.is_for(Purpose::InUse, state) || rules.is_for(Purpose::NetworkUpdate, state) {
+            return Ok(());
+        }
+        if rules.first_state_for(Purpose::InUse).is_none() {
+            return Err(refusal(
+                "cannot be restarted until the site's operators have given a state the purpose `in_use`",
+            ));
+        }
+        Err(refusal("cannot be restarted while the site works on its host: try again later").because(Reason::TryAgain))
+    }
+
+    /// Refuses a plain restart under rules that would never read its request.
+    pub(in crate::ops) fn check_rules_restart(&self, record: &HostRecord, subject: &str) -> Result<(), OpError> {
+        let rules = self.queries.rules().of(record);
+        if rules.states().any(|state| rules.state_reads(state, "instance.reboot_requested")) {
+            return Ok(());
+        }
+        let why = format!("{subject} cannot be restarted until the site's operators have run `sitectl rules upgrade`");
+        Err(OpError::FailedPrecondition(why))
+    }
+
     /// Completes a request `custom_ipxe`: it is for the boot service if that installs the host's instance.
-    pub(in crate::ops) fn reinstallation(&self, record: &HostRecord, mut request: Request) -> Result<Request, OpError> {
+    pub(in crate::ops) fn reinstallation(
+        &self,
+        record: &HostRecord,
+        mut request: Request,
+    ) -> Result<Request, DetailedError> {
+        if let Some(instance) = &record.instance {
+            check_unprotected(instance)?;
+        }
         if let Some(instance) = record.instance.as_ref().filter(|instance| self.installs(instance)) {
             // An alert replaces the report of a silent agent, so nobody knows whether that agent relays.
             let is_silent = silent_dpus(record, &self.queries.rules().of(record), request.at) > 0;
             if is_silent && !facts::agent_relays_boots(record) {
                 let why = "the host's DPU does not relay boot requests while it is silent: if the server is off, \
                            start it first";
-                return Err(OpError::FailedPrecondition(why.to_owned()));
+                return Err(OpError::FailedPrecondition(why.to_owned()).into());
             }
             self.check_installable(record, instance)?;
             request.arguments.insert(Request::FOR_BOOT_SERVICE.to_owned(), "true".to_owned());
         }
         Ok(request)
     }
+}
+
+/// Returns a caller's request for a host, without arguments.
+pub(in crate::ops) fn new_request(caller: &Caller, record: &HostRecord, kind: RequestKind) -> Request {
+    let at = record.time_for_request(Timestamp::now());
+    Request { kind, at, author: caller.name(), arguments: BTreeMap::new() }
 }
 
 /// The instance that a request names by its id, its host, or both.

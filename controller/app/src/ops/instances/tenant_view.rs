@@ -2,7 +2,7 @@
 
 use fleet::{
     HostRecord, ImageUrl, Instance, Request, RequestKind, Vpc,
-    network::{desired_services, runs_instance, unconfirmed_network},
+    network::{awaits_only_public_addresses, desired_services, runs_instance, unconfirmed_network},
 };
 use proto::forge::{self, instance_operating_system_config::Variant};
 use rules::{Prevented, TenantState};
@@ -13,6 +13,7 @@ use super::{install_view::installation_details, interface_view::interface_status
 use crate::{
     ops::infiniband::{interface_status, link_trouble},
     rule_packs::RuleQueries,
+    status::conditions::Condition,
 };
 
 /// An instance as tenants see it. Only what the DPUs have confirmed counts as applied, and nothing while it
@@ -26,7 +27,9 @@ pub(super) fn tenant_view(
 ) -> forge::Instance {
     let pending = unsynced(&instance, record, is_due, queries);
     let sync = |is_synced| if is_synced { forge::SyncState::Synced } else { forge::SyncState::Pending } as i32;
-    let network_sync = sync(pending.is_none());
+    // An instance stays ready while its public addresses change, although its network is not synced.
+    let changes_addresses = awaits_only_public_addresses(record);
+    let network_sync = sync(pending.is_none() && !changes_addresses);
     let pending = pending.or_else(|| unconfirmed_service(&instance, record));
     let infiniband = interface_status(&instance, record, queries.switches());
     let is_unconfirmed = infiniband.as_ref().is_some_and(|status| status.configs_synced == sync(false));
@@ -38,7 +41,10 @@ pub(super) fn tenant_view(
     let is_in_use =
         matches!(state, forge::TenantState::Ready | forge::TenantState::Configuring | forge::TenantState::Repairing);
     if is_in_use && let Some(trouble) = infiniband.as_ref().and_then(|status| link_trouble(status, record)) {
-        details = if details.is_empty() { trouble } else { format!("{details}; {trouble}") };
+        add_detail(&mut details, &trouble);
+    }
+    for condition in Condition::all_of(record, &queries.rules().of(record), Timestamp::now()) {
+        add_detail(&mut details, condition.details());
     }
     forge::Instance {
         id: Some(instance.id.into()),
@@ -47,7 +53,7 @@ pub(super) fn tenant_view(
             tenant: Some(forge::InstanceTenantStatus { state: state as i32, state_details: details }),
             network: Some(forge::InstanceNetworkStatus { interfaces, other_interfaces, configs_synced: network_sync }),
             infiniband,
-            configs_synced: sync(pending.is_none()),
+            configs_synced: sync(pending.is_none() && !changes_addresses),
             pending_updates: unapproved_updates(record, queries.switches())
                 .into_iter()
                 .map(|(_, what)| what.to_owned())
@@ -68,6 +74,17 @@ pub(super) fn tenant_view(
         config: Some(without_credentials(instance.config)),
         ..Default::default()
     }
+}
+
+/// Appends a detail, unless the rules have said the same.
+fn add_detail(details: &mut String, detail: &str) {
+    if details.contains(detail) {
+        return;
+    }
+    if !details.is_empty() {
+        details.push_str("; ");
+    }
+    details.push_str(detail);
 }
 
 fn without_credentials(mut config: forge::InstanceConfig) -> forge::InstanceConfig {
@@ -165,10 +182,8 @@ fn unsynced(instance: &Instance, record: &HostRecord, is_due: bool, queries: &Ru
     if instance.network_update.is_some() {
         return Some("the network is being changed".to_owned());
     }
-    let unconfirmed = is_due
-        || record.host.use_admin_network
-        || unconfirmed_network(record).is_some()
-        || !runs_instance(record, instance);
+    let is_behind = unconfirmed_network(record).is_some() || !runs_instance(record, instance);
+    let unconfirmed = is_due || record.host.use_admin_network || (is_behind && !awaits_only_public_addresses(record));
     if unconfirmed {
         return Some("the network has not confirmed the configuration yet".to_owned());
     }

@@ -1,24 +1,42 @@
 //! The reserved labels in which an instance remembers the request for servers that created it.
 //!
 //! The calls on servers neither accept these labels nor return them among a server's labels. Otherwise a client that
-//! edits labels could remove them, and its repeated request would no longer be recognised. `request` writes them once,
-//! and `create`, `find`, `list` and `view` read them.
+//! edits labels could remove them, and its repeated request would no longer be recognised.
 //!
 //! The calls on instances can change any label, so a label never decides who owns a server. `Instance::tenant` does.
 
+use data_encoding::HEXLOWER;
 use fleet::Instance;
 use proto::forge;
+use sha2::{Digest as _, Sha256};
 
-use crate::ops::detailed_error::{DetailedError, invalid_field};
+pub(super) use crate::ops::instances::reserved_labels::{IMAGE_NAME, PROTECTED};
+use crate::ops::{
+    detailed_error::{DetailedError, invalid_field},
+    fields::RESERVED_LABEL_PREFIX,
+};
 
-/// The key of every reserved label begins with this.
-const RESERVED_PREFIX: &str = "rackgate/";
 /// This label holds the name in the request: `web` for the servers `web-1` and `web-2`.
-pub(super) const REQUEST_NAME: &str = "rackgate/order";
+pub(super) const REQUEST_NAME: &str = Instance::SERVER_LABEL;
 /// This label holds the digest of the request.
 pub(super) const REQUEST_DIGEST: &str = "rackgate/request";
-/// This label holds the name of the image, of which the config has only the URL and the checksum.
-pub(super) const IMAGE_NAME: &str = "rackgate/image";
+/// This label holds the request's `same`.
+pub(super) const SAME: &str = "rackgate/same";
+/// This label holds the request's `beside`.
+pub(super) const BESIDE: &str = "rackgate/beside";
+/// This label holds the request's `placement_group`.
+pub(super) const PLACEMENT_GROUP: &str = "rackgate/placement-group";
+/// The name of an SSH key follows this. The label holds the digest of the public key that the name stood for.
+pub(super) const KEY_NAME_PREFIX: &str = "rackgate/key/";
+
+/// A digest keeps this many hex digits of the SHA-256 hash.
+const DIGEST_DIGITS: usize = 32;
+
+pub(super) fn digest(text: &str) -> String {
+    let mut digits = HEXLOWER.encode(&Sha256::digest(text));
+    digits.truncate(DIGEST_DIGITS);
+    digits
+}
 
 /// Returns the value of an instance's label. A label without a value reads as empty.
 pub(super) fn label<'a>(instance: &'a Instance, key: &str) -> Option<&'a str> {
@@ -30,8 +48,18 @@ pub(super) fn new_label(key: &str, value: &str) -> forge::Label {
     forge::Label { key: key.to_owned(), value: Some(value.to_owned()) }
 }
 
+/// Sets a label. One that exists keeps its place, so that setting the same value changes nothing.
+pub(super) fn set_label(labels: &mut Vec<forge::Label>, key: &str, value: &str) {
+    if labels.iter().all(|label| label.key != key) {
+        labels.push(new_label(key, value));
+    }
+    for label in labels.iter_mut().filter(|label| label.key == key && label.value() != value) {
+        label.value = Some(value.to_owned());
+    }
+}
+
 pub(super) fn is_reserved(key: &str) -> bool {
-    key.starts_with(RESERVED_PREFIX)
+    key.starts_with(RESERVED_LABEL_PREFIX)
 }
 
 /// Refuses a request whose `field` has a reserved key.
@@ -40,7 +68,7 @@ pub(super) fn check_unreserved<'a>(
     mut keys: impl Iterator<Item = &'a String>,
 ) -> Result<(), DetailedError> {
     if keys.any(|key| is_reserved(key)) {
-        return Err(invalid_field(field, format_args!("keys that begin with `{RESERVED_PREFIX}` are reserved")));
+        return Err(invalid_field(field, format_args!("keys that begin with `{RESERVED_LABEL_PREFIX}` are reserved")));
     }
     Ok(())
 }

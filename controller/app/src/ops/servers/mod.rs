@@ -12,18 +12,25 @@
 //!
 //! # Order of steps
 //!
-//! 1. `request` turns the names in a request into an instance's config.
-//! 2. `placement` proposes hosts, and `create` allocates them. `labels` marks each instance with its request.
-//! 3. `find` resolves the id or name in a later request, for `change`, `power` and `list`.
+//! 1. `request` turns the names in a request into an instance's config, with `system` for the image and the keys.
+//! 2. `existing` finds what a repeated or growing request has already, and `neighbours` where the others must be.
+//!    `placement` proposes hosts, and `create` allocates them. `labels` marks each instance with its request.
+//! 3. `find` resolves the id or name in a later request, for `change`, `power`, `restart` and `list`. `unchanged` checks
+//!    the fields that an update may only repeat.
 //! 4. `view` shows an instance as a server, and `errors` gives an instance's refusal the field names of a server.
 
 mod change;
 mod create;
 mod errors;
-mod find;
+mod existing;
+pub(super) mod find;
 mod labels;
 mod list;
+mod neighbours;
 mod placement;
 mod power;
 mod request;
+mod restart;
+mod system;
+mod unchanged;
 mod view;

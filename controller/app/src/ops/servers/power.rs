@@ -22,6 +22,7 @@ use types::Timestamp;
 
 use super::find::find_server;
 use crate::{
+    findings::OPERATOR_STOP,
     ops::{
         caller::{Caller, Permission},
         context::Operations,
@@ -73,9 +74,11 @@ impl Operations {
             drop(tx);
         } else {
             let cause = if is_on { "start requested" } else { "stop requested" };
-            tx.put_request(&instance.host, &approved_maintenance(caller, operation, now)).await?;
+            let at = record.time_for_request(Timestamp::now());
+            tx.put_request(&instance.host, &approved_maintenance(caller, operation, at)).await?;
+            tx.remove_finding(&instance.host, OPERATOR_STOP.id()).await?;
             tx.note_instance(&instance, cause, &caller.to_string(), now).await?;
-            tx.describe(format!("instance {id}: {cause}"));
+            tx.describe_for(&instance.tenant, format!("instance {id}: {cause}"));
             tx.commit().await?;
         }
         self.server_detailed(caller, &ServerRef { server: id.to_string(), tenant: instance.tenant }).await

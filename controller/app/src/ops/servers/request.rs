@@ -21,31 +21,27 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use data_encoding::HEXLOWER;
-use fleet::{ItemContent, SiteCache, Tenant, Vpc};
+use fleet::{SiteCache, Tenant, Vpc};
 use proto::{
     common,
-    forge::{self, instance_interface_config::NetworkDetails, instance_operating_system_config::Variant},
+    forge::{self, instance_interface_config::NetworkDetails},
     tenants::CreateServersRequest,
 };
-use sha2::{Digest as _, Sha256};
 
-use super::labels::{IMAGE_NAME, REQUEST_DIGEST, REQUEST_NAME, check_unreserved, new_label};
+use super::{
+    labels::{BESIDE, PLACEMENT_GROUP, PROTECTED, REQUEST_NAME, SAME, check_unreserved, digest, new_label},
+    system::SystemEditor,
+};
 use crate::ops::{
     caller::Caller,
     detailed_error::{DetailedError, invalid_field},
-    instances::{
-        allocate::MAX_BATCH_SIZE,
-        named_items::{content_of, unknown},
-    },
+    instances::{allocate::MAX_BATCH_SIZE, named_items::unknown},
     tenant_name::{ScopedName, TenantName},
     vacancies::host_type,
 };
 
 /// A host name has 63 bytes at most. This limit leaves room for the longest suffix, `-256`.
 const MAX_NAME_BYTES: usize = 59;
-/// A request's digest keeps this many bytes of the SHA-256 hash.
-const DIGEST_BYTES: usize = 16;
 
 /// Returns the names of a request's servers: `web` for a single one, and `web-1`, `web-2` and so on for several.
 pub(super) fn server_names(request: &CreateServersRequest) -> Result<Vec<String>, DetailedError> {
@@ -79,6 +75,11 @@ pub(super) fn request_digest(request: &CreateServersRequest) -> String {
         image,
         ssh_keys,
         labels,
+        protected,
+        placement_group,
+        beside,
+        request_id,
+        grow: _,
         user_data: _,
         tenant: _,
     } = request;
@@ -97,7 +98,11 @@ pub(super) fn request_digest(request: &CreateServersRequest) -> String {
         sorted_keys,
         sorted_labels
     ]);
-    HEXLOWER.encode(&Sha256::digest(fields.to_string())[..DIGEST_BYTES])
+    let is_plain = !protected && placement_group.is_empty() && beside.is_empty() && request_id.is_empty();
+    if is_plain {
+        return digest(&fields.to_string());
+    }
+    digest(&serde_json::json!([fields, protected, placement_group, beside, request_id]).to_string())
 }
 
 /// Returns the type of the hosts. A request may leave it out if the site has only one.
@@ -111,7 +116,7 @@ pub(super) fn resolve_instance_type(cache: &SiteCache, name: &str) -> Result<Str
     }
 }
 
-/// Returns what the allocations of a request's servers have in common, which is all but the host and the name.
+/// Returns what the allocations of a request's servers have in common, which is all but host, name and digest.
 pub(super) fn allocation_template(
     cache: &SiteCache,
     caller: &Caller,
@@ -119,13 +124,13 @@ pub(super) fn allocation_template(
     instance_type: &str,
     request: &CreateServersRequest,
 ) -> Result<forge::InstanceAllocationRequest, DetailedError> {
-    let labels = instance_labels(request)?;
+    let mut labels = instance_labels(request)?;
     let config = forge::InstanceConfig {
         tenant: Some(forge::TenantConfig { tenant_organization_id: tenant.to_string(), ..Default::default() }),
         network: Some(resolve_network(cache, caller, tenant, &request.vpc)?),
         network_security_group_id: resolve_security_group(cache, caller, tenant, &request.security_group)?,
         infiniband: resolve_partition(cache, tenant, &request.partition)?,
-        os: resolve_operating_system(cache, tenant, request)?,
+        os: resolve_operating_system(cache, tenant, request, &mut labels)?,
         ..Default::default()
     };
     let instance_type_id = if instance_type == Tenant::UNTYPED { None } else { Some(instance_type.to_owned()) };
@@ -145,9 +150,14 @@ fn instance_labels(request: &CreateServersRequest) -> Result<Vec<forge::Label>, 
         labels.push(new_label(key, value));
     }
     labels.push(new_label(REQUEST_NAME, &request.name));
-    labels.push(new_label(REQUEST_DIGEST, &request_digest(request)));
-    if !request.image.is_empty() {
-        labels.push(new_label(IMAGE_NAME, &request.image));
+    for (key, value) in [(SAME, &request.same), (BESIDE, &request.beside), (PLACEMENT_GROUP, &request.placement_group)]
+    {
+        if !value.is_empty() {
+            labels.push(new_label(key, value));
+        }
+    }
+    if request.protected {
+        labels.push(new_label(PROTECTED, "true"));
     }
     Ok(labels)
 }
@@ -171,7 +181,7 @@ fn resolve_network(
     let Some(vpc) = found else {
         return Err(unknown("vpc", "VPC", vpc_name, own_vpcs.iter().map(|vpc| caller.shown(&vpc.name))));
     };
-    // A prefix with a name is a segment, which servers do not use.
+    // A prefix with a name is a segment, which servers use only once the others are full.
     let Some(prefix) = vpc.prefixes.iter().find(|prefix| prefix.name.is_none()) else {
         return Err(invalid_field("vpc", "has no prefix"));
     };
@@ -225,24 +235,12 @@ fn resolve_operating_system(
     cache: &SiteCache,
     tenant: &TenantName,
     request: &CreateServersRequest,
+    labels: &mut Vec<forge::Label>,
 ) -> Result<Option<forge::InstanceOperatingSystemConfig>, DetailedError> {
     let mut os = forge::InstanceOperatingSystemConfig::default();
-    if !request.image.is_empty()
-        && let ItemContent::Image(image) = content_of(cache, tenant, ItemContent::IMAGE, "image", &request.image)?
-    {
-        os.variant = Some(Variant::Image(image));
-    }
-    for key_or_name in &request.ssh_keys {
-        // A public key has a space, and the name of a stored key has none.
-        let content = if key_or_name.contains(' ') {
-            ItemContent::SshKey(key_or_name.clone())
-        } else {
-            content_of(cache, tenant, ItemContent::SSH_KEY, "ssh_keys", key_or_name)?
-        };
-        if let ItemContent::SshKey(key) = content {
-            os.ssh_keys.get_or_insert_default().items.push(key);
-        }
-    }
+    let mut editor = SystemEditor { cache, tenant, os: &mut os, labels };
+    editor.set_image(&request.image)?;
+    editor.set_keys(&request.ssh_keys)?;
     if !request.user_data.is_empty() {
         os.user_data = Some(request.user_data.clone());
     }
@@ -250,4 +248,15 @@ fn resolve_operating_system(
         return Ok(None);
     }
     Ok(Some(os))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_request_without_newer_fields_has_the_digest_that_older_releases_have_stored() {
+        let request = CreateServersRequest { name: "web".into(), ..Default::default() };
+        assert_eq!(request_digest(&request), "8c061d381e157708d881cf48b1983c62");
+    }
 }

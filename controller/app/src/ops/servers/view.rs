@@ -15,15 +15,25 @@
 //! 2. Read the status, which is a second look at the cache, and check that it is the same instance's.
 //! 3. Combine the status with the power state, and replace ids and stored names with the names that the caller knows.
 
-use fleet::{Instance, InstanceInterface, SiteCache};
+use data_encoding::HEXLOWER;
+use fleet::{Instance, InstanceInterface, RequestKind, SiteCache};
 use proto::{MachineId, forge::TenantState, tenants::Server};
 use rules::Purpose;
+use sha2::{Digest as _, Sha256};
 use types::Timestamp;
 
-use super::labels::{IMAGE_NAME, is_reserved, label};
+use super::{
+    labels::{IMAGE_NAME, PLACEMENT_GROUP, SAME, is_reserved, label},
+    system::{key_names, user_data_of},
+};
 use crate::{
-    ops::{caller::Caller, context::Operations, tenants::capacity::type_of},
-    status::power::Power,
+    ops::{
+        caller::{Caller, Role},
+        context::Operations,
+        instances::reserved_labels::is_protected,
+        tenants::capacity::type_of,
+    },
+    status::{conditions::Condition, power::Power},
 };
 
 impl Operations {
@@ -41,7 +51,16 @@ impl Operations {
         let status = instance_view.status?;
         let tenant_status = status.tenant.unwrap_or_default();
         let rules = self.queries.rules().of(&record);
-        let power = Power::of(&record, &rules, Timestamp::now());
+        let now = Timestamp::now();
+        let power = Power::of(&record, &rules, now);
+        let conditions = Condition::all_of(&record, &rules, now);
+        let state = match tenant_status.state() {
+            TenantState::Ready if record.request(RequestKind::CustomIpxe).is_some() => TenantState::Provisioning,
+            TenantState::Ready if conditions.iter().any(|condition| condition.prevents_readiness()) => {
+                TenantState::Configuring
+            }
+            state => state,
+        };
         let is_host_at_rest = rules.is_for(Purpose::InUse, &record.life.state);
         let addresses = instance.interfaces.iter().flat_map(InstanceInterface::addresses);
         let labels = instance.metadata.labels.iter().filter(|label| !is_reserved(&label.key));
@@ -49,12 +68,13 @@ impl Operations {
             id: instance.id.to_string(),
             name: instance.metadata.name.clone(),
             tenant: instance.tenant.clone(),
-            state: server_state(tenant_status.state(), power, is_host_at_rest),
+            state: server_state(state, power, is_host_at_rest),
             power: power.name().to_owned(),
             details: tenant_status.state_details,
             r#type: type_of(instance).to_owned(),
             rack: record.host.rack.clone().unwrap_or_default(),
             addresses: addresses.map(|address| address.to_string()).collect(),
+            public_addresses: fleet::network::public_addresses(&record).iter().map(ToString::to_string).collect(),
             vpc: caller.shown(&vpc_name(cache, instance).unwrap_or_default()).to_owned(),
             security_group: caller.shown(instance.own_group().unwrap_or_default()).to_owned(),
             partition: partition_name(cache, instance).unwrap_or_default(),
@@ -63,6 +83,12 @@ impl Operations {
             pending_updates: status.pending_updates,
             version: instance.config_version.to_string(),
             created_at: instance.created_at.to_string(),
+            protected: is_protected(&instance.metadata),
+            placement_group: label(instance, PLACEMENT_GROUP).unwrap_or_default().to_owned(),
+            same: label(instance, SAME).unwrap_or_default().to_owned(),
+            ssh_keys: key_names(instance),
+            user_data_sha256: user_data_sha256(caller, instance),
+            conditions: conditions.iter().map(|condition| condition.name().to_owned()).collect(),
         })
     }
 }
@@ -72,9 +98,20 @@ impl Operations {
 fn server_state(instance_state: TenantState, power: Power, is_host_at_rest: bool) -> String {
     match power {
         Power::Off if is_host_at_rest && instance_state != TenantState::Terminating => "stopped".to_owned(),
-        Power::Starting | Power::Stopping if instance_state == TenantState::Ready => "configuring".to_owned(),
+        Power::Starting | Power::Stopping | Power::Unknown if instance_state == TenantState::Ready => {
+            "configuring".to_owned()
+        }
         _ => instance_state.as_str_name().to_lowercase(),
     }
+}
+
+/// A viewer may not read user data, and could test guesses of its secrets against the digest.
+fn user_data_sha256(caller: &Caller, instance: &Instance) -> String {
+    let user_data = user_data_of(instance);
+    if user_data.is_empty() || *caller.role() == Role::Viewer {
+        return String::new();
+    }
+    HEXLOWER.encode(&Sha256::digest(user_data))
 }
 
 /// Returns the stored name of the VPC that the instance's first interface is in.

@@ -64,3 +64,27 @@ pub(super) async fn delete_server(service: &SiteService, request: Request<tenant
     let (caller, request) = service.split(request);
     reasoned(service.ops.delete_server_detailed(&caller, &request).await)
 }
+
+pub(super) async fn restart_server(
+    service: &SiteService,
+    request: Request<tenants::ServerRef>,
+) -> SiteResult<tenants::Server> {
+    let (caller, request) = service.split(request);
+    reasoned(service.ops.restart_server(&caller, &request).await)
+}
+
+pub(super) async fn reinstall_server(
+    service: &SiteService,
+    request: Request<tenants::ReinstallServerRequest>,
+) -> SiteResult<tenants::Server> {
+    let (caller, request) = service.split(request);
+    reasoned(service.ops.reinstall_server(&caller, &request).await)
+}
+
+pub(super) async fn return_broken_server(
+    service: &SiteService,
+    request: Request<tenants::ReturnBrokenServerRequest>,
+) -> SiteResult<()> {
+    let (caller, request) = service.split(request);
+    reasoned(service.ops.return_broken_server(&caller, &request).await)
+}

@@ -15,6 +15,18 @@ pub(crate) enum TenantEvent {
         #[serde(default)]
         routed: bool,
     },
+    /// Gives a VPC this name server, and a domain.
+    SetNameserver {
+        tenant: String,
+        vpc: String,
+        address: String,
+    },
+    /// Adds a prefix with room for one or two servers. `part` counts such prefixes from the end of the tenant's block.
+    GrowVpc {
+        tenant: String,
+        vpc: String,
+        part: usize,
+    },
     DeleteVpc {
         tenant: String,
         name: String,
@@ -37,6 +49,17 @@ pub(crate) enum TenantEvent {
         /// An operator steers the request to the host with this number.
         #[serde(skip_serializing_if = "Option::is_none")]
         host: Option<usize>,
+    },
+    /// Brings the group of this server to `count` servers, in its rack.
+    Grow {
+        tenant: String,
+        name: String,
+        count: u32,
+    },
+    /// The tenant protects the server, tries by mistake to delete and to reinstall it, and ends the protection.
+    SlipWhileProtected {
+        tenant: String,
+        name: String,
     },
     GiveBack {
         tenant: String,
@@ -87,6 +110,17 @@ pub(crate) enum TenantEvent {
         name: String,
         stateful: bool,
         rules: Vec<GroupRule>,
+    },
+    /// Attaches or moves the public address with this name, which the tenant takes first unless it has it.
+    AttachAddress {
+        tenant: String,
+        name: String,
+        server: String,
+    },
+    /// Detaches a public address, and gives it back.
+    DeleteAddress {
+        tenant: String,
+        name: String,
     },
     Quarantine {
         host: usize,

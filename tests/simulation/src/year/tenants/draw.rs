@@ -18,6 +18,7 @@ const RENTED: RangeInclusive<usize> = 3..=5;
 const ROUTED_VPC: &str = "routed";
 const VPCS: [&str; 3] = [FIRST_VPC, "bridged", ROUTED_VPC];
 const GROUPS: [&str; 2] = ["front", "back"];
+const PUBLIC_ADDRESSES: [&str; 2] = ["login", "www"];
 /// The topic of the fabric gives each tenant this partition.
 const PARTITION: &str = "train";
 
@@ -48,7 +49,9 @@ pub(super) fn episode(site: &mut Site) -> Vec<Event> {
         }
         day.servers.push(Planned { tenant: server.tenant, name: server.name, vpc: server.vpc });
     }
+    day.change_vpc();
     day.turn_over();
+    day.use_public_address();
     for _ in 0..day.site.rng.u32(1..=3) {
         day.pause();
         day.work();
@@ -88,6 +91,17 @@ impl Day<'_> {
             let has_room_for_two = wanted - self.servers.len() > 1;
             let count = if has_room_for_two && self.site.chance(60) { 2 } else { 1 };
             self.create(count);
+        }
+    }
+
+    fn change_vpc(&mut self) {
+        let Some(Planned { tenant, vpc, .. }) = self.site.rng.choice(&self.servers).cloned() else { return };
+        if self.site.chance(30) {
+            let address = format!("198.51.100.{}", self.site.rng.u8(53..=55));
+            self.add(TenantEvent::SetNameserver { tenant, vpc, address });
+        } else if self.site.chance(30) {
+            let part = self.site.rng.usize(..3);
+            self.add(TenantEvent::GrowVpc { tenant, vpc, part });
         }
     }
 
@@ -148,14 +162,31 @@ impl Day<'_> {
         name
     }
 
+    /// A tenant has few names for its addresses, so most attachments are moves.
+    fn use_public_address(&mut self) {
+        let Some(Planned { tenant, name: server, .. }) = self.site.rng.choice(&self.servers).cloned() else { return };
+        let name = pick(&mut self.site.rng, &PUBLIC_ADDRESSES).to_owned();
+        if self.site.chance(25) {
+            return self.add(TenantEvent::DeleteAddress { tenant, name });
+        }
+        // Otherwise the server may have no group, and the site has to refuse.
+        if self.site.chance(80) {
+            let group = Some(self.put_group(&tenant));
+            self.add(TenantEvent::SetGroup { tenant: tenant.clone(), name: server.clone(), group });
+        }
+        self.add(TenantEvent::AttachAddress { tenant, name, server });
+    }
+
     fn work(&mut self) {
         let Some(Planned { tenant, name, .. }) = self.site.rng.choice(&self.servers).cloned() else { return };
         let start = TenantEvent::Start { tenant: tenant.clone(), name: name.clone() };
         match self.site.rng.u32(..100) {
             0..15 => self.for_a_while(TenantEvent::Stop { tenant, name }, start),
             15..22 => self.for_a_while(TenantEvent::ShutDown { tenant, name }, start),
-            22..35 => self.add(TenantEvent::Restart { tenant, name }),
-            35..55 => self.add(TenantEvent::Reinstall { tenant, name }),
+            22..33 => self.add(TenantEvent::Restart { tenant, name }),
+            33..37 => self.add(TenantEvent::SlipWhileProtected { tenant, name }),
+            37..42 if self.servers.len() < *RENTED.end() => self.add(TenantEvent::Grow { tenant, name, count: 2 }),
+            37..55 => self.add(TenantEvent::Reinstall { tenant, name }),
             55..75 => {
                 let group = self.site.chance(80).then(|| self.put_group(&tenant));
                 self.add(TenantEvent::SetGroup { tenant, name, group });

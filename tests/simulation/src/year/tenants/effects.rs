@@ -3,7 +3,7 @@
 use anyhow::{Result, ensure};
 use proto::tenants::{CreateServersRequest, UpdateServerRequest};
 
-use super::{networks, operator, servers};
+use super::{networks, operator, public_addresses, servers, vpc_changes};
 use crate::{logs::SECRET, site::Site, year::events::tenants::TenantEvent};
 
 fn index_of(site: &Site, host: usize) -> Result<usize> {
@@ -14,6 +14,10 @@ fn index_of(site: &Site, host: usize) -> Result<usize> {
 pub(in crate::year) async fn happen(site: &mut Site, event: &TenantEvent) -> Result<()> {
     match event {
         TenantEvent::CreateVpc { tenant, name, routed } => networks::create_vpc(site, tenant, name, *routed).await?,
+        TenantEvent::SetNameserver { tenant, vpc, address } => {
+            vpc_changes::set_nameserver(site, tenant, vpc, address).await?
+        }
+        TenantEvent::GrowVpc { tenant, vpc, part } => vpc_changes::grow(site, tenant, vpc, *part).await?,
         TenantEvent::DeleteVpc { tenant, name } => networks::delete_vpc(site, tenant, name).await?,
         TenantEvent::PutGroup { tenant, name, stateful, rules } => {
             networks::put_group(site, tenant, name, *stateful, rules).await?;
@@ -32,6 +36,16 @@ pub(in crate::year) async fn happen(site: &mut Site, event: &TenantEvent) -> Res
             match host {
                 Some(host) => servers::create_on(site, index_of(site, *host)?, tenant, request).await?,
                 None => servers::create(site, tenant, request).await?,
+            }
+        }
+        TenantEvent::Grow { tenant, name, count } => {
+            if let Some(server) = site.world.tenants.named(tenant, name).first() {
+                servers::grow(site, server, *count).await?;
+            }
+        }
+        TenantEvent::SlipWhileProtected { tenant, name } => {
+            for server in site.world.tenants.named(tenant, name) {
+                servers::slip_while_protected(site, &server).await?;
             }
         }
         TenantEvent::GiveBack { tenant, name, broken } => {
@@ -81,6 +95,10 @@ pub(in crate::year) async fn happen(site: &mut Site, event: &TenantEvent) -> Res
                 servers::update(site, &server, UpdateServerRequest { security_group, ..Default::default() }).await?;
             }
         }
+        TenantEvent::AttachAddress { tenant, name, server } => {
+            public_addresses::attach(site, tenant, name, server).await?
+        }
+        TenantEvent::DeleteAddress { tenant, name } => public_addresses::delete(site, tenant, name).await?,
         TenantEvent::Quarantine { host } => operator::quarantine(site, index_of(site, *host)?).await?,
         TenantEvent::EndQuarantine { host } => operator::end_quarantine(site, index_of(site, *host)?).await?,
     }

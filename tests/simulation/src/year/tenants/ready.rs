@@ -32,9 +32,6 @@ fn judge_restart(site: &Site, server: &Server) {
         return;
     }
     let mut text = format!("{} is ready, but its restart does not happen", server.title());
-    if restart.is_before_creation {
-        text += ", since it was created while the clock was ahead";
-    }
     text += &circumstances(site, &[server.at]);
     site.suspect(Check::Ready, &format!("the restart of {}", server.title()), NOTICE_GRACE, text);
 }

@@ -4,13 +4,14 @@
 use std::time::Duration;
 
 use anyhow::{Context as _, Result};
+use app::ops::{Caller, Role};
 use proto::{
-    common::InstanceId,
-    forge::{InstancePowerRequest, InstanceReleaseRequest, Issue, IssueCategory, forge_server::Forge as _},
     site::{LabelHostRequest, site_server::Site as _},
-    tenants::{CreateServersRequest, ServerRef, UpdateServerRequest},
+    tenants::{
+        CreateServersRequest, ReinstallServerRequest, ReturnBrokenServerRequest, ServerRef, UpdateServerRequest,
+    },
 };
-use tonic::Request;
+use tonic::{Request, Response, Status};
 
 use super::calls::{as_tenant, ask, list_servers, rental};
 use crate::{
@@ -22,6 +23,8 @@ use crate::{
 
 /// A request whose `same` is this label gets the only host that has it.
 const STEERING_LABEL: &str = "chosen";
+/// The shipped rules withhold so many hosts for one tenant (docs/servers.md).
+const MAX_WITHHELD: usize = 2;
 const CLEAN_UP_PERIOD: Duration = Duration::from_secs(15 * 60);
 
 pub(super) fn unless_empty(name: &str) -> Option<String> {
@@ -66,6 +69,44 @@ pub(super) async fn create(site: &mut Site, tenant: &str, request: CreateServers
     Ok(())
 }
 
+pub(super) async fn grow(site: &mut Site, server: &Server, count: u32) -> Result<()> {
+    let request = CreateServersRequest {
+        name: server.batch.clone(),
+        count: Some(count),
+        grow: true,
+        same: "rack".to_owned(),
+        beside: server.name.clone(),
+        vpc: server.vpc.clone(),
+        security_group: server.group.clone().unwrap_or_default(),
+        partition: server.partition.clone().unwrap_or_default(),
+        image: server.shown.image.clone(),
+        ..Default::default()
+    };
+    create(site, &server.tenant, request).await
+}
+
+/// The `Rental` stays as it is, so the judge takes it as harm if the site carries one of the mistakes out.
+pub(super) async fn slip_while_protected(site: &mut Site, server: &Server) -> Result<()> {
+    let operators = site.controller.operators.clone();
+    let protection = |protected| {
+        let request =
+            UpdateServerRequest { server: server.id.clone(), protected: Some(protected), ..Default::default() };
+        operators.update_server(as_tenant(&server.tenant, request))
+    };
+    let title = server.title();
+    if ask(site, &format!("{title} is protected"), protection(true)).await?.is_none() {
+        return Ok(());
+    }
+    delete(site, &server.tenant, &server.id, &format!("{title} is deleted by mistake")).await?;
+    let call = operators.reinstall_server(as_tenant(&server.tenant, reinstallation(server)));
+    ask(site, &format!("{title} is reinstalled by mistake"), call).await?;
+    ask(site, &format!("the protection of {title} ends"), protection(false)).await.map(drop)
+}
+
+fn reinstallation(server: &Server) -> ReinstallServerRequest {
+    ReinstallServerRequest { server: server.id.clone(), image: server.shown.image.clone(), ..Default::default() }
+}
+
 /// Tenants are not told which host the site has chosen, so the world reads that once.
 fn granted_host(site: &Site, id: &str) -> Option<usize> {
     site.hosts.iter().position(|host| {
@@ -93,16 +134,18 @@ pub(super) async fn give_back(site: &mut Site, server: &Server, is_broken: bool)
     }
     site.world.tenants.servers.retain(|other| other.id != server.id);
     site.count("servers given back");
-    if !is_broken {
+    // The site promises nothing beyond its budget, so no further host breaks until one is repaired.
+    if !is_broken || site.world.tenants.reported_broken.len() >= MAX_WITHHELD {
         return delete(site, &server.tenant, &server.id, &format!("{} is given back", server.title())).await;
     }
-    let issue =
-        Issue { category: IssueCategory::Hardware.into(), summary: "a GPU hangs".to_owned(), ..Default::default() };
-    let id = Some(InstanceId { value: server.id.clone() });
-    let request = as_tenant(&server.tenant, InstanceReleaseRequest { id, issue: Some(issue), ..Default::default() });
-    let forge = site.controller.forge.clone();
+    let request = ReturnBrokenServerRequest {
+        server: server.id.clone(),
+        summary: "a GPU hangs".to_owned(),
+        ..Default::default()
+    };
+    let operators = site.controller.operators.clone();
     let what = format!("{} is given back as broken", server.title());
-    if ask(site, &what, forge.release_instance(request)).await?.is_some() {
+    if ask(site, &what, operators.return_broken_server(as_tenant(&server.tenant, request))).await?.is_some() {
         site.world.tenants.reported_broken.insert(server.at);
     }
     Ok(())
@@ -172,13 +215,13 @@ pub(super) async fn start(site: &mut Site, server: &Server) -> Result<()> {
 }
 
 pub(super) async fn restart(site: &mut Site, server: &Server) -> Result<()> {
-    if reset(site, server, "restarted", InstancePowerRequest::default()).await? {
+    let operators = site.controller.operators.clone();
+    let call = operators.restart_server(as_tenant(&server.tenant, reference(&server.id)));
+    if reset(site, server, "restarted", call).await? {
         expect_interruption(site, server);
         let restart = AcceptedRestart {
             boots: site.machines.with(&site.hosts[server.at].bmc, |machine| machine.boots),
             replacements: site.world.recovery.replacements,
-            // Both texts are in UTC, so they sort by time.
-            is_before_creation: crate::clock::now().to_string() < server.shown.created_at,
         };
         site.world.tenants.change(&server.id, |server| server.last_restart = Some(restart));
     }
@@ -190,8 +233,13 @@ pub(super) async fn reinstall(site: &mut Site, server: &Server) -> Result<()> {
     if !rental(site, &server.id).is_some_and(|rental| rental.has_image) {
         return Ok(());
     }
-    let request = InstancePowerRequest { boot_with_custom_ipxe: true, ..Default::default() };
-    if !reset(site, server, "reinstalled", request).await? {
+    // Without a key of its own, a request during an installation would count as a repeat.
+    let key = site.world.tenants.requests.to_string();
+    let mut request = Request::new(reinstallation(server));
+    let caller = Caller::new(Role::OfTenant(server.tenant.as_str().into()), None);
+    request.extensions_mut().insert(caller.with_request_key(Some(&key)));
+    let operators = site.controller.operators.clone();
+    if !reset(site, server, "reinstalled", operators.reinstall_server(request)).await? {
         return Ok(());
     }
     if let Some(rental) = rental(site, &server.id) {
@@ -205,10 +253,12 @@ pub(super) async fn reinstall(site: &mut Site, server: &Server) -> Result<()> {
 }
 
 /// Asks for a reset, which also powers a server on. Returns whether the site has accepted that.
-async fn reset(site: &mut Site, server: &Server, verb: &str, request: InstancePowerRequest) -> Result<bool> {
-    let forge = site.controller.forge.clone();
-    let request = InstancePowerRequest { instance_id: Some(InstanceId { value: server.id.clone() }), ..request };
-    let call = forge.invoke_instance_power(as_tenant(&server.tenant, request));
+async fn reset<T>(
+    site: &mut Site,
+    server: &Server,
+    verb: &str,
+    call: impl Future<Output = Result<Response<T>, Status>>,
+) -> Result<bool> {
     let is_accepted = ask(site, &format!("{} is {verb}", server.title()), call).await?.is_some();
     if is_accepted {
         site.world.tenants.change(&server.id, |server| server.is_stopped = false);

@@ -19,13 +19,13 @@ use super::{
 };
 use crate::{packets::Service, site::Site, violation::Check, world::tenants::Server};
 
-const SERVICES: [Service; 4] = [
+pub(super) const SERVICES: [Service; 4] = [
     Service { protocol: "tcp", port: 22 },
     Service { protocol: "tcp", port: 443 },
     Service { protocol: "udp", port: 5_000 },
     Service { protocol: "icmp", port: 0 },
 ];
-const OUTSIDE: End<'static> = End { server: None, address: IpAddr::V4(Ipv4Addr::new(203, 0, 113, 7)) };
+pub(super) const OUTSIDE: End<'static> = End { server: None, address: IpAddr::V4(Ipv4Addr::new(203, 0, 113, 7)) };
 /// Probes are sent after each change of a DPU or a server, and at least this often.
 const PROBE_PERIOD: Duration = Duration::from_secs(15 * 60);
 
@@ -55,8 +55,13 @@ struct Contradiction {
     text: String,
 }
 
+/// Returns the servers that are ready, or of which nothing is said but that they are quarantined.
 fn ready_servers(site: &Site) -> impl Iterator<Item = &Server> {
-    site.world.tenants.servers.iter().filter(|server| server.shown.state == "ready")
+    site.world.tenants.servers.iter().filter(|server| {
+        let shown = &server.shown;
+        let is_only_quarantined = shown.conditions == ["quarantined"] && !shown.details.contains(';');
+        shown.state == "ready" || (shown.state == "configuring" && shown.power == "on" && is_only_quarantined)
+    })
 }
 
 async fn probe_all(site: &Site) -> Result<Vec<Contradiction>> {

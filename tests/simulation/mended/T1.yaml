@@ -1,7 +1,4 @@
 title: A host that a tenant has given back as broken is on offer before anybody has looked at it
-shows:
-  - check: offer
-    says: ["a tenant has given it back as broken, and nobody has repaired it"]
 events:
   - tenants: {do: create_server, tenant: amber, name: db}
   - rest

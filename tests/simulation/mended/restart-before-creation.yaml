@@ -1,6 +1,4 @@
 title: A server that was created while the clock was ahead accepts a restart that does not happen
-shows:
-  - {check: ready, says: ["its restart does not happen, since it was created while the clock was ahead"]}
 events:
   - recovery: {do: step_clock, seconds: 7200}
   - wait: 120

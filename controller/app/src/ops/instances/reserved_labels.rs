@@ -1,0 +1,61 @@
+//! The reserved labels that the calls on instances heed too, above all a server's protection.
+//!
+//! # Invariant
+//!
+//! No release or reinstallation of a protected instance is accepted, from any caller. The protection ends only by a
+//! request that says so. An operator's forced deletion of the host is no release, and still works.
+//!
+//! # The failure that it prevents
+//!
+//! An update of an instance replaces all its labels. A client that knows nothing of protection would end it unasked.
+
+use fleet::Instance;
+use proto::forge::{self, instance_operating_system_config::Variant};
+
+use crate::ops::{error::OpError, reason::Reason};
+
+/// This label is `true` on a protected instance. An update ends the protection by sending `false`.
+pub(in crate::ops) const PROTECTED: &str = "rackgate/protected";
+/// This label holds the name of the image, of which the config has only the URL and the checksum.
+pub(in crate::ops) const IMAGE_NAME: &str = "rackgate/image";
+
+pub(in crate::ops) fn is_protected(metadata: &forge::Metadata) -> bool {
+    metadata.labels.iter().any(|label| label.key == PROTECTED && label.value() != "false")
+}
+
+pub(super) fn check_unprotected(instance: &Instance) -> Result<(), OpError> {
+    if !is_protected(&instance.metadata) {
+        return Ok(());
+    }
+    let why = format!("server `{}` is protected: first set its `protected` to false", instance.metadata.name);
+    Err(OpError::FailedPrecondition(why).because(Reason::Protected))
+}
+
+/// Returns the metadata that an update stores. It keeps a protection that the update does not mention, and loses the
+/// name of an image that the update replaces.
+pub(super) fn metadata_after_update(
+    before: &Instance,
+    config: &forge::InstanceConfig,
+    sent: Option<forge::Metadata>,
+) -> Result<forge::Metadata, OpError> {
+    let mut metadata = sent.unwrap_or_else(|| before.metadata.clone());
+    if metadata.labels.iter().all(|label| label.key != PROTECTED) {
+        metadata.labels.extend(before.metadata.labels.iter().find(|label| label.key == PROTECTED).cloned());
+    }
+    if image_checksum(config) != image_checksum(&before.config) {
+        metadata.labels.retain(|label| label.key != IMAGE_NAME);
+    }
+    if !is_protected(&metadata) {
+        metadata.labels.retain(|label| label.key != PROTECTED);
+    } else if config.os.as_ref().is_some_and(|os| os.run_provisioning_instructions_on_every_boot) {
+        let why = "a server cannot both be protected and be installed at every boot".to_owned();
+        return Err(OpError::FailedPrecondition(why).because(Reason::Protected));
+    }
+    Ok(metadata)
+}
+
+/// An image stays the same one with another disk, CA or URL.
+fn image_checksum(config: &forge::InstanceConfig) -> Option<&str> {
+    let Variant::Image(image) = config.os.as_ref()?.variant.as_ref()? else { return None };
+    Some(if image.sha256.is_empty() { image.sha512.as_str() } else { image.sha256.as_str() })
+}

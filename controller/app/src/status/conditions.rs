@@ -1,0 +1,84 @@
+//! What the site knows to be in the way of a tenant's instance. Tenants are told this under every pack of rules. Pure.
+
+use fleet::{HostRecord, OutcomeKind};
+use rules::{Purpose, RuleSet};
+use types::Timestamp;
+
+use super::{
+    dpu_health::silent_dpus,
+    power::{Power, is_stopped},
+};
+use crate::findings::OPERATOR_STOP;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Condition {
+    Quarantined,
+    Fenced,
+    Silent,
+    Off,
+    TurnedOffByOperator,
+    Held,
+}
+
+impl Condition {
+    /// Returns the conditions of the host's instance.
+    pub(crate) fn all_of(record: &HostRecord, rules: &RuleSet, now: Timestamp) -> Vec<Self> {
+        let mut conditions = Vec::new();
+        if record.host.quarantine.is_some() {
+            conditions.push(Self::Quarantined);
+        }
+        if record.fenced_dpu().is_some() {
+            conditions.push(Self::Fenced);
+        }
+        conditions.extend(Self::of_power(record, rules, now));
+        let outcome = &record.life.outcome;
+        let is_request_failing = outcome.kind == OutcomeKind::Error && !record.requests.is_empty();
+        if outcome.interlock().is_some() || is_request_failing {
+            conditions.push(Self::Held);
+        }
+        conditions
+    }
+
+    /// A host is off or silent at times while the site works on it, which is no condition.
+    fn of_power(record: &HostRecord, rules: &RuleSet, now: Timestamp) -> Option<Self> {
+        if is_stopped(record, rules) && Power::of(record, rules, now) == Power::Off {
+            let instance = record.instance.as_ref()?;
+            let is_by_operator = OPERATOR_STOP.of(record).is_some_and(|stop| stop.value == instance.id);
+            return Some(if is_by_operator { Self::TurnedOffByOperator } else { Self::Off });
+        }
+        let state = &record.life.state;
+        let should_run = rules.is_for(Purpose::InUse, state) || rules.is_for(Purpose::NetworkUpdate, state);
+        if should_run && silent_dpus(record, rules, now) > 0 {
+            return Some(Self::Silent);
+        }
+        None
+    }
+
+    /// Returns the word by which clients decide, which never changes.
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Self::Quarantined => "quarantined",
+            Self::Fenced => "fenced",
+            Self::Silent => "silent",
+            Self::Off | Self::TurnedOffByOperator => "off",
+            Self::Held => "held",
+        }
+    }
+
+    /// Describes it for a tenant, who is told neither the names of machines nor an operator's reason.
+    pub(crate) fn details(self) -> &'static str {
+        match self {
+            Self::Quarantined => "the site's operators have quarantined the host, which cuts it off from the network",
+            Self::Fenced => "the host's network takes no changes until the site's operators have checked it",
+            Self::Silent => "the host's network card does not report, so the host may be off or cut off",
+            Self::Off => "the host is off",
+            Self::TurnedOffByOperator => "the site's operators have turned the host off",
+            Self::Held => "the site cannot act on the host now, so requests may have to wait for its operators",
+        }
+    }
+
+    /// Returns false if the tenant's system and its traffic go on as before.
+    pub(crate) fn prevents_readiness(self) -> bool {
+        self != Self::Held
+    }
+}
