@@ -5,7 +5,7 @@ use clap::{Parser, Subcommand};
 use crate::{
     address, api_token, backup, bmc_command, claim, connect::ControllerArgs, dpu, driver, events, extension_service,
     failure::Failure, firmware, health, host, infiniband, init, instance, interlock, lease, named_item, output::Format,
-    pki, pool, rollout, rules, security_group, segment, server, tenant, ui, vpc, work,
+    pki, pool, public_address, retention, rollout, rules, security_group, segment, server, tenant, ui, vpc, work,
 };
 
 /// Operates a site: its hosts, DPUs, instances, VPCs, security groups, health reports and rules.
@@ -66,6 +66,9 @@ pub(super) enum Command {
     /// Public keys that servers are created with
     #[command(subcommand)]
     SshKey(named_item::KeyCommand),
+    /// Addresses at which servers are reached from outside
+    #[command(subcommand)]
+    PublicAddress(public_address::PublicAddressCommand),
     /// InfiniBand partitions and ports
     #[command(subcommand)]
     Ib(infiniband::IbCommand),
@@ -95,6 +98,9 @@ pub(super) enum Command {
     Driver(driver::DriverCommand),
     /// Audit log: who changed what, and why
     Events(events::EventsArgs),
+    /// For how long audit events, work orders and rule packs are kept
+    #[command(subcommand)]
+    Retention(retention::RetentionCommand),
     /// The controller's web UI
     #[command(subcommand)]
     Ui(ui::UiCommand),

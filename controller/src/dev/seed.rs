@@ -23,6 +23,7 @@ use super::machines::{Host, Machines};
 /// The tenant's VPC.
 pub(super) const VPC: &str = "blue";
 const TENANT: &str = "acme";
+const PUBLIC_ADDRESS_QUOTA: u32 = 4;
 const PREFIX: &str = "10.20.0.0/22";
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
@@ -48,7 +49,7 @@ pub(super) async fn report_inventories(controller: &Channel, machines: &Machines
     Ok(())
 }
 
-/// Creates the VPC, and returns the id of its prefix.
+/// Creates the VPC with its tenant, who may take public addresses, and returns the id of its prefix.
 pub(super) async fn create_vpc(controller: &Channel) -> Result<String> {
     let request = CreateVpcRequest {
         name: VPC.to_owned(),
@@ -57,6 +58,12 @@ pub(super) async fn create_vpc(controller: &Channel) -> Result<String> {
         ..Default::default()
     };
     let vpc = SiteClient::new(controller.clone()).create_vpc(request).await.context("cannot create the VPC")?;
+    let quota = proto::tenants::UpdateTenantRequest {
+        tenant: TENANT.to_owned(),
+        public_address_quota: Some(PUBLIC_ADDRESS_QUOTA),
+        ..Default::default()
+    };
+    SiteClient::new(controller.clone()).update_tenant(quota).await.context("cannot set the tenant's quota")?;
     Ok(vpc.into_inner().prefixes.pop().context("the VPC has no prefix")?.id)
 }
 

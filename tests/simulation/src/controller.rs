@@ -132,7 +132,8 @@ impl Controller {
             }
             None => site,
         };
-        site.rollouts().start_with(network).await?;
+        let servers = setup.year.as_ref().map(|year| year.servers.clone()).unwrap_or_default();
+        Box::pin(site.rollouts().start_with_servers(network, &servers)).await?;
         let packs = Arc::clone(site.packs());
         packs.resume_canary(&setup.packs.iter().map(|pack| Arc::clone(&pack.rules)).collect::<Vec<_>>()).await?;
         // As the daemon does when it opens its database.

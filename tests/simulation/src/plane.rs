@@ -29,6 +29,8 @@ pub(crate) struct Port {
     /// The host's address, to which the DPU has a route or a BGP session.
     pub(crate) address: IpAddr,
     subnet: IpNet,
+    /// The DPU routes these further addresses by way of the host.
+    pub(crate) public_addresses: Vec<IpAddr>,
     pub(crate) vlan: Option<u32>,
     /// Of its bridge or its VRF.
     pub(crate) vnis: Vec<u32>,
@@ -70,8 +72,12 @@ impl Port {
                 keys(vrf, &["router", "bgp", verb, side, "route-target"]).into_iter().map(str::to_owned).collect()
             }
         };
+        let address = known.into_iter().filter_map(address_of).find(|address| net.contains(address))?;
+        let mut by_host = keys(vrf, &["router", "static"]);
+        by_host.retain(|route| vrf.at(&["router", "static", route, "via", &address.to_string()]).is_some());
         Some(Self {
-            address: known.into_iter().filter_map(address_of).find(|address| net.contains(address))?,
+            address,
+            public_addresses: by_host.into_iter().filter_map(address_of).collect(),
             subnet: net,
             vlan: vlan.and_then(|vlan| vlan.parse().ok()),
             vnis: bridged.iter().chain(&keys(vrf, &["evpn", "vni"])).filter_map(|vni| vni.parse().ok()).collect(),

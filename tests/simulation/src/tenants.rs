@@ -3,6 +3,7 @@
 use anyhow::{Context as _, Result, bail, ensure};
 use controller::store::HostRecord;
 use proto::{
+    ConfigVersion,
     common::InstanceId,
     forge::{
         DiskImage, InstanceAllocationRequest, InstanceConfig, InstanceConfigUpdateRequest, InstanceInterfaceConfig,
@@ -255,6 +256,25 @@ impl Site {
         wanted(record).find(|(dpu, wanted)| !ran(dpu, wanted))
     }
 
+    /// True if each DPU has run a version after which the instance's history has only changes of public addresses. Such an
+    /// instance stays ready (docs/public-addresses.md).
+    async fn lacks_only_public_addresses(&self, record: &HostRecord) -> Result<bool> {
+        let Some(instance) = &record.instance else { return Ok(false) };
+        let mut changes =
+            self.watch(async { self.controller.store.read().await?.instance_history(instance.id).await }).await?;
+        changes.retain(|change| change.cause.starts_with("public address"));
+        let mut oldest = instance.desired_instance_version.number();
+        while changes.iter().any(|change| change.desired_instance_version.number() == oldest) {
+            oldest -= 1;
+        }
+        let is_recent =
+            |version: &str| version.parse::<ConfigVersion>().is_ok_and(|version| version.number() >= oldest);
+        Ok(wanted(record).all(|(dpu, (wanted_network, _))| {
+            let mut ran = self.dpus.iter().filter(|known| known.id.as_str() == dpu).flat_map(|known| &known.ran);
+            ran.any(|(network, own)| *network == wanted_network && is_recent(own))
+        }))
+    }
+
     /// If an instance is shown as applied, every DPU has run its desired versions; if as ready, the host has booted, too.
     /// It may have ended since the last look at the database: then it is shown as terminated, with nothing pending.
     async fn look_at(&mut self, id: InstanceId) -> Result<()> {
@@ -279,6 +299,9 @@ impl Site {
         }
         let record = record.with_context(|| format!("instance {} is shown, but is not stored", id.value))?;
         if let Some((dpu, wanted)) = self.never_ran(record) {
+            if status.configs_synced() != SyncState::Synced && self.lacks_only_public_addresses(record).await? {
+                return Ok(());
+            }
             bail!("instance {} is shown as applied, but {dpu} never ran {wanted:?}", id.value);
         }
         if !is_ready {

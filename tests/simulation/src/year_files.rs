@@ -4,6 +4,7 @@ use std::{fs, path::Path};
 
 use anyhow::Result;
 use controller::{Config, SiteFile};
+use fleet::network::SiteServers;
 use rules::LoadOptions;
 
 use crate::{site_file::site_file, world::firmware::Catalogue};
@@ -20,6 +21,7 @@ pub(crate) const SITE: &str = include_str!("../year/site.yaml");
 pub(crate) struct YearFiles {
     pub(crate) config: Config,
     pub(crate) site: SiteFile,
+    pub(crate) servers: SiteServers,
 }
 
 impl YearFiles {
@@ -33,7 +35,8 @@ impl YearFiles {
             host.rack = format!("r{}", at / HOSTS_PER_RACK + 1);
             INSTANCE_TYPE.clone_into(&mut host.instance_type);
         }
-        Ok(Self { config: Config::read(&settings)?, site })
+        let (_, servers) = SiteFile::parse_network_and_servers("site.yaml", SITE)?;
+        Ok(Self { config: Config::read(&settings)?, site, servers })
     }
 
     /// The switches that rules see.

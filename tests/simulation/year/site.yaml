@@ -12,6 +12,7 @@ network:
     - {name: boot, address: 10.180.61.80}
     - {name: controller, address: 10.180.61.2, protocol: tcp, ports: 1079}
     - {name: dns, address: 10.180.61.53, ports: 53}
+  public_pools: {internet: [198.51.100.0/29]}
   domain: site.example
   fnn:
     asn_pool: {first: 4200000000, last: 4200000063}
@@ -19,5 +20,7 @@ network:
     tenant_host_asn: 65100
     leaf_session_password: leaf-SECRET
     routing_profile: {leak_default_route_from_underlay: true, leak_tenant_host_routes_to_underlay: true}
+    routing_profiles:
+      customers: {leak_default_route_from_underlay: true, leak_tenant_host_routes_to_underlay: true}
 infiniband:
   pkey_pool: {first: 0x100, last: 0x10f}

@@ -81,6 +81,7 @@ impl Operations {
             {
                 rows.push(row(prefix.into(), assigned.owner));
             }
+            rows.extend(public_rows(&held.cache, prefix));
         }
         let claims: Vec<&Claim> = match asked {
             Some(resource) => table.on(resource).collect(),
@@ -240,4 +241,21 @@ fn parse_resource(text: &str) -> Result<Option<Resource>, OpError> {
         return Err(invalid("resource", "is no address, prefix, VNI, route target (ASN:VNI) or partition key (0x…)"));
     };
     Ok(Some(resource))
+}
+
+/// Returns the tenants that have public addresses within a prefix, and the DPUs that may still route one.
+fn public_rows(cache: &SiteCache, prefix: IpNet) -> Vec<site::Claim> {
+    let mut rows = Vec::new();
+    let mut add = |address: std::net::IpAddr, holder: String| {
+        if prefix.contains(&address) {
+            rows.push(row(address.into(), holder));
+        }
+    };
+    for public in cache.public_addresses.all() {
+        add(public.address.into(), format!("public address `{}` of tenant `{}`", public.name, public.tenant));
+    }
+    for route in cache.former_routes.all() {
+        add(route.address.into(), format!("DPU {}, which has not confirmed its end", route.dpu));
+    }
+    rows
 }

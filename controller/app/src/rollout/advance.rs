@@ -218,6 +218,10 @@ impl Rollouts {
         cache: &SiteCache,
     ) -> Result<Option<String>, StoreError> {
         let Some(rollout) = &view.state.rollout else { return Ok(None) };
+        // A tenant can take an address while the plan is made, so this is checked before the first stage too.
+        if let Some(conflict) = super::public_addresses::conflicts(&view.active, target, cache).pop() {
+            return Ok(Some(conflict));
+        }
         let active = &view.active.network;
         let new = &target.network;
         let begins_first_stage = rollout.stage == 0 && rollout.course.pace != Pace::AtOnce;

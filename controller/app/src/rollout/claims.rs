@@ -6,7 +6,7 @@ use fleet::network::{Claim, Claims, Holder};
 use proto::site::ClaimFindings;
 use store::StoreError;
 
-use super::{config::FleetConfig, rollouts::Rollouts};
+use super::{config::FleetConfig, public_addresses, rollouts::Rollouts};
 use crate::network::{AdoptError, SiteClaims, check_settings};
 
 impl FleetConfig {
@@ -57,6 +57,10 @@ impl Rollouts {
     /// has already is no reason.
     pub(super) async fn check_network(&self, active: &FleetConfig, target: &FleetConfig) -> Result<(), AdoptError> {
         let held = self.held().await?;
+        let conflicts = public_addresses::conflicts(active, target, &held.cache);
+        if !conflicts.is_empty() {
+            return Err(AdoptError::Misfits(conflicts));
+        }
         let overlaps = target.table(&held).overlaps_since(&active.table(&held));
         check_settings(&mut self.store.read().await?, &held, &active.network, &target.network, &overlaps).await
     }

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use fleet::{
     Dpu, HostRecord, SiteCache,
-    network::{DesiredInput, SiteNetwork, desired_config},
+    network::{DesiredInput, SiteNetwork, desired_config, public_addresses, route_public_addresses},
 };
 use proto::forge;
 
@@ -43,6 +43,8 @@ impl<'a> Comparison<'a> {
             let mut with_target = response(self.cache, &self.target.network, record, dpu);
             with_active.servers = self.active.servers.on_the_wire();
             with_target.servers = self.target.servers.on_the_wire();
+            route_public_addresses(record, &mut with_active);
+            route_public_addresses(record, &mut with_target);
             let differs = with_active != with_target;
             Sample { with_active, with_target, differs }
         });
@@ -102,6 +104,9 @@ fn tenant_features(cache: &SiteCache, record: &HostRecord, dpu: &Dpu) -> BTreeSe
     let Some(instance) = &record.instance else { return features };
     if record.host.use_admin_network {
         return features;
+    }
+    if dpu.primary() && !public_addresses(record).is_empty() {
+        features.insert("public address".to_owned());
     }
     let networks = cache.networks();
     for interface in instance.interfaces.iter().filter(|interface| interface.dpu_position == dpu.position) {

@@ -115,6 +115,9 @@ pub(super) fn judge_dpu(
     if let Some(part) = software.and_then(|running| target.missing_software(&running)) {
         return DpuCondition::Doubtful(format!("{name} does not run its {part}"));
     }
+    if super::public_addresses::are_lost_on(record, dpu, active, target) {
+        return DpuCondition::Failed(format!("{name} would not route its tenant's public addresses"));
+    }
     if let Some(line) = alert_about_new_route_server(record, dpu, active, target) {
         return DpuCondition::Doubtful(line);
     }

@@ -13,6 +13,7 @@ mod intercept;
 mod measured_boot;
 mod network;
 mod new_addresses;
+mod public_pools;
 mod section;
 mod servers;
 mod services;
@@ -188,7 +189,9 @@ impl SiteFile {
 
 fn network_and_servers(root: &Section<'_>) -> (Option<SiteNetwork>, SiteServers) {
     let Some(section) = root.section("network") else { return (None, SiteServers::default()) };
-    let mut network = network::read(&section);
-    let servers = servers::read(&section, network.as_mut());
+    let controller_address = section.value(SiteServers::CONTROLLER_ADDRESS);
+    let mut network = network::read(&section, controller_address);
+    let mut servers = servers::read(&section, network.as_mut(), controller_address);
+    servers.public_pools = public_pools::read(&section, network.as_ref(), &servers);
     (network, servers)
 }

@@ -26,7 +26,7 @@ const ASNS: RangeInclusive<u32> = 1..=u32::MAX;
 const MTUS: RangeInclusive<u32> = 1280..=9216;
 
 /// `None` if something is missing or wrong, which is recorded.
-pub(super) fn read(section: &Section<'_>) -> Option<SiteNetwork> {
+pub(super) fn read(section: &Section<'_>, controller_address: Option<IpAddr>) -> Option<SiteNetwork> {
     section.only(&[
         "asn",
         "datacenter_asn",
@@ -44,6 +44,8 @@ pub(super) fn read(section: &Section<'_>) -> Option<SiteNetwork> {
         "dhcp_servers",
         "nameservers",
         "ntp_servers",
+        "public_pools",
+        "controller_address",
         "controllers",
         "boot_url",
         "domain",
@@ -88,7 +90,7 @@ pub(super) fn read(section: &Section<'_>) -> Option<SiteNetwork> {
     if let Some(intercept) = &intercept {
         claims.insert(Claim::new(intercept.vteps, Holder::Pool { field: "traffic_intercept.vtep_prefix" }));
     }
-    let services = services::read(section, &claims, &route_servers);
+    let services = services::read(section, &claims, &route_servers, controller_address);
     let safeguards = section.section("safeguards").map(|section| safeguards(&section)).unwrap_or_default();
     Some(SiteNetwork {
         asn: asn?,

@@ -52,6 +52,11 @@ pub enum Holder {
         /// The setting.
         field: &'static str,
     },
+    /// Tenants take their public addresses from here.
+    PublicPool {
+        /// Its name in the site file.
+        name: String,
+    },
     /// The site uses this VNI itself.
     SiteVni {
         /// The setting.
@@ -166,7 +171,8 @@ impl Claim {
 /// Lists the holders that can share a resource, each pair in the order of [`Holder`]. All others exclude each other.
 fn can_share(first: &Holder, second: &Holder) -> bool {
     use Holder::{
-        Anycast, Block, Bmc, Dpu, Export, Fabric, Import, Management, Pool, Server, Service, Vpc, VrfAnycast, Wall,
+        Anycast, Block, Bmc, Dpu, Export, Fabric, Import, Management, Pool, PublicPool, Server, Service, Vpc,
+        VrfAnycast, Wall,
     };
     match (first, second) {
         (Anycast { .. }, Anycast { .. } | VrfAnycast { .. }) => true,
@@ -177,7 +183,8 @@ fn can_share(first: &Holder, second: &Holder) -> bool {
             Server { .. } | Service { .. } | Management | Bmc { .. } | Wall,
             Server { .. } | Service { .. } | Management | Bmc { .. } | Wall,
         ) => true,
-        (Pool { .. }, Wall) => true,
+        (Pool { .. } | PublicPool { .. }, Wall) => true,
+        (PublicPool { .. }, Dpu { .. }) => false,
         (Export { .. } | Import { .. }, Export { .. } | Import { .. }) => true,
         (Block { tenant }, Vpc { tenant: of_vpc, .. }) => tenant == of_vpc,
         // After a restore, an operator enters the lost pools and blocks again while DPUs still run them.
@@ -242,6 +249,7 @@ impl fmt::Display for Holder {
             | Self::Import { field } => f.write_str(field),
             Self::Pool { field } | Self::SiteVni { field } => f.write_str(field),
             Self::Service { name } => write!(f, "service `{name}`"),
+            Self::PublicPool { name } => write!(f, "public_pools.{name}"),
             Self::Management => f.write_str("management_dhcp.subnets"),
             Self::Bmc { machine } => write!(f, "the BMC of {machine}"),
             Self::Wall => f.write_str("the wall round the site's machines"),

@@ -18,6 +18,8 @@ mod older_agents;
 mod pool_use;
 mod port_group;
 mod prefixes;
+mod public_addresses;
+mod public_pools;
 mod reach;
 mod safeguards;
 mod security_rules;
@@ -25,6 +27,7 @@ mod settings;
 mod site_servers;
 mod size;
 mod unworkable;
+mod vpc_dns;
 mod walls;
 
 pub use admission::{
@@ -50,10 +53,15 @@ pub use older_agents::close_walls_by_overrides;
 pub use pool_use::{PoolUse, capacities, pool_uses};
 pub use port_group::admits_site_image;
 pub use prefixes::{Usable, after, gateway_of, is_host_address, overlap};
+pub use public_addresses::{
+    PublicObstacle, awaits_only_public_addresses, public_addresses, public_dpu, public_port, route_public_addresses,
+};
+pub use public_pools::PublicPools;
 pub use reach::{BGP, Destination, HostPort, Layer, Verdict, reach, reach_back};
 pub use safeguards::Safeguards;
 pub use security_rules::{parse_rule, parse_rules};
 pub use settings::{AdminSegment, EXPOSED, Isolation, RouteTarget, RoutedVpcs, RoutingProfile, SiteNetwork};
-pub use site_servers::SiteServers;
+pub use site_servers::{NoControllerAddress, SiteServers};
 pub use size::{Excess, NetworkSizes};
+pub use vpc_dns::{add_vpc_dns, dns_vpc, parse_domain, parse_nameservers};
 pub use walls::address_in;

@@ -1,4 +1,4 @@
-//! The name servers, time servers and controllers that the site file's `network` names for all DPUs.
+//! The name servers, time servers, controllers and public pools that the site file's `network` names for all DPUs.
 
 use std::net::IpAddr;
 
@@ -8,12 +8,19 @@ use traffic::{Match, Ports, Protocol};
 
 use super::{
     claim::Claim,
+    public_pools::PublicPools,
     walls::{address_in, port_in},
 };
 use crate::records::{SecurityRule, TrafficAction, TrafficDirection};
 
 const DNS: u16 = 53;
 const NTP: u16 = 123;
+
+/// A value refers to the controller's address, which is not set.
+#[derive(Debug, Default, thiserror::Error)]
+#[error("needs `network.controller_address` in the site file")]
+#[non_exhaustive]
+pub struct NoControllerAddress;
 
 /// The servers of a site. Where a list is empty, each DPU has only its own settings.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -26,9 +33,32 @@ pub struct SiteServers {
     pub ntp_servers: Vec<IpAddr>,
     /// DPUs call the controller and its standbys at these URLs.
     pub controllers: Vec<String>,
+    /// The controller has this address. Other values refer to it by [`Self::CONTROLLER_ADDRESS`].
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub controller_address: Option<IpAddr>,
+    /// The site's border routes these prefixes, and tenants take their public addresses from them.
+    #[serde(skip_serializing_if = "PublicPools::is_empty")]
+    pub public_pools: PublicPools,
 }
 
 impl SiteServers {
+    /// The key of the controller's address. This word stands for that address in a service, and as the host of a URL.
+    pub const CONTROLLER_ADDRESS: &str = "controller_address";
+
+    /// Returns the URL with the controller's address in place of the host [`Self::CONTROLLER_ADDRESS`]. Any other text
+    /// stays as it is.
+    ///
+    /// # Errors
+    /// If the URL has that host, and the address is not set.
+    pub fn fill_in(&self, text: &str) -> Result<String, NoControllerAddress> {
+        let Ok(mut url) = url::Url::parse(text) else { return Ok(text.to_owned()) };
+        if url.domain() != Some(Self::CONTROLLER_ADDRESS) {
+            return Ok(text.to_owned());
+        }
+        url.set_ip_host(self.controller_address.ok_or(NoControllerAddress)?).map_err(|()| NoControllerAddress)?;
+        Ok(url.into())
+    }
+
     /// Returns true if the site file names none.
     #[must_use]
     pub fn is_empty(&self) -> bool {
@@ -48,7 +78,15 @@ impl SiteServers {
     /// Returns each key of the site file with its entries.
     fn settings(&self) -> Vec<(&'static str, Vec<String>)> {
         let wire = self.on_the_wire().unwrap_or_default();
-        vec![("controllers", wire.controllers), ("nameservers", wire.nameservers), ("ntp_servers", wire.ntp_servers)]
+        let address = self.controller_address.iter().map(IpAddr::to_string).collect();
+        let pools = self.public_pools.prefixes().map(|(pool, prefix)| format!("{prefix} in {pool}")).collect();
+        vec![
+            (Self::CONTROLLER_ADDRESS, address),
+            ("controllers", wire.controllers),
+            ("nameservers", wire.nameservers),
+            ("ntp_servers", wire.ntp_servers),
+            (PublicPools::KEY, pools),
+        ]
     }
 
     /// Returns one line for each key that differs in `new`.
@@ -85,7 +123,7 @@ impl SiteServers {
     /// Returns the claims on their addresses.
     #[must_use]
     pub fn claims(&self) -> Vec<Claim> {
-        let mut claims = Vec::new();
+        let mut claims: Vec<Claim> = self.public_pools.claims().collect();
         for server in &self.nameservers {
             claims.extend(Claim::of_name_server("nameservers", *server));
         }
@@ -109,6 +147,8 @@ impl SiteServers {
             nameservers: self.nameservers.iter().map(IpAddr::to_string).collect(),
             ntp_servers: self.ntp_servers.iter().map(IpAddr::to_string).collect(),
             controllers: self.controllers.clone(),
+            public_pools: self.public_pools.prefixes().map(|(_, prefix)| prefix.to_string()).collect(),
+            vpc_nameservers: Vec::new(),
         })
     }
 }

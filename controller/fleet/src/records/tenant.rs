@@ -17,6 +17,10 @@ pub struct Tenant {
     pub quota: BTreeMap<String, u32>,
     /// Where its VPCs get their prefixes from. They overlap with no other block.
     pub blocks: Vec<IpNet>,
+    /// Its new routed VPCs get this routing profile in place of the site's default.
+    pub routing_profile: Option<String>,
+    /// It may have so many public addresses.
+    pub public_address_quota: u32,
     /// Rises with each change.
     pub version: ConfigVersion,
     /// When it was created.
@@ -31,7 +35,15 @@ impl Tenant {
     #[must_use]
     pub fn new(name: impl Into<String>, now: Timestamp) -> Self {
         let version = ConfigVersion::first(now.micros());
-        Self { name: name.into(), quota: BTreeMap::new(), blocks: Vec::new(), version, created_at: now }
+        Self {
+            name: name.into(),
+            quota: BTreeMap::new(),
+            blocks: Vec::new(),
+            routing_profile: None,
+            public_address_quota: 0,
+            version,
+            created_at: now,
+        }
     }
 
     /// How many hosts of a type it may have; `None` for any number. With a quota, types that it omits have 0.

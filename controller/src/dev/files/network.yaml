@@ -13,6 +13,7 @@ network:
     - {name: controller, address: 10.180.61.2, protocol: tcp, ports: 1079}
     - {name: dns, address: 10.180.61.53, ports: 53}
     - {name: ntp, address: 10.180.61.123, protocol: udp, ports: 123}
+  public_pools: {internet: [203.0.113.0/24]}
   min_dpu_functioning_links: 2
   domain: site.example
   fnn:

@@ -4,14 +4,25 @@ use super::{
     api_tokens::API_TOKENS,
     extension_services::SERVICES,
     infiniband::PARTITIONS,
+    public_addresses::{FORMER_ROUTES, PUBLIC_ADDRESSES},
     racks::RACK_REPORTS,
     tenants::{ITEMS, TENANTS},
+    vpc_dns::VPC_DNS,
 };
 use crate::writer::{AnyCachedTable, Tx};
 
 impl Tx {
-    pub(crate) const CACHED_TABLES: &[&dyn AnyCachedTable] =
-        &[&API_TOKENS, &ITEMS, &PARTITIONS, &RACK_REPORTS, &SERVICES, &TENANTS];
+    pub(crate) const CACHED_TABLES: &[&dyn AnyCachedTable] = &[
+        &API_TOKENS,
+        &FORMER_ROUTES,
+        &ITEMS,
+        &PARTITIONS,
+        &PUBLIC_ADDRESSES,
+        &RACK_REPORTS,
+        &SERVICES,
+        &TENANTS,
+        &VPC_DNS,
+    ];
 }
 
 #[cfg(all(test, debug_assertions))]

@@ -86,6 +86,7 @@ impl Tx {
         })
         .await?;
         if let Some(instance) = instance {
+            Box::pin(self.detach_public_addresses(&instance)).await?;
             self.hold_of(&instance.id.to_string()).await?;
             self.note_instance(&instance, DELETED, "an operator", Timestamp::now()).await?;
             self.end_usage(&instance, Timestamp::now()).await?;

@@ -27,6 +27,7 @@ impl Tx {
     /// # Errors
     /// [`StoreError::Taken`] if the host has one already or the id is in use.
     pub async fn add_instance(&mut self, instance: &Instance) -> Result<()> {
+        self.note_usage_time(&instance.host, FindingId::USAGE_START, instance.created_at).await?;
         let row = ADD
             .row(&instance.host)
             .text(instance.id)
@@ -168,6 +169,7 @@ impl Tx {
         {
             self.remove_finding(&instance.host, of_system).await?;
         }
+        Box::pin(self.detach_public_addresses(&instance)).await?;
         self.remove_console_log(&instance.host, id).await?;
         self.end_usage(&instance, Timestamp::now()).await?;
         // The tenant's requests end with the instance.

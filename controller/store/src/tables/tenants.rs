@@ -25,15 +25,20 @@ pub(super) const ITEMS: CachedTable<NamedItem> = CachedTable {
 impl Tx {
     /// Stores a new or changed tenant.
     pub async fn put_tenant(&mut self, tenant: &Tenant) -> Result<()> {
+        self.note_tenant_start(tenant).await?;
         sqlx::query(
-            "INSERT INTO tenants (name, quota, blocks, version, created_at) VALUES ($1, $2, $3, $4, $5) \
-             ON CONFLICT (name) DO UPDATE SET quota = excluded.quota, blocks = excluded.blocks, version = excluded.version",
+            "INSERT INTO tenants (name, quota, blocks, version, created_at, public_address_quota, routing_profile) \
+             VALUES ($1, $2, $3, $4, $5, $6, $7) \
+             ON CONFLICT (name) DO UPDATE SET quota = excluded.quota, blocks = excluded.blocks, version = excluded.version, \
+             public_address_quota = excluded.public_address_quota, routing_profile = excluded.routing_profile",
         )
         .bind(&tenant.name)
         .bind(to_json("quota", &tenant.quota)?)
         .bind(Vec::from_iter(tenant.blocks.iter().map(ToString::to_string)).join(" "))
         .bind(tenant.version.to_string())
         .bind(micros(tenant.created_at))
+.bind(i64::from(tenant.public_address_quota))
+.bind(&tenant.routing_profile)
         .execute(TENANTS.changing(self, &tenant.name))
         .await
         .map_err(failed("storing a tenant"))?;
@@ -66,6 +71,8 @@ impl Tx {
 
     /// Removes a tenant with its images and keys. A later tenant of that name does not get its audit events.
     pub async fn remove_tenant(&mut self, name: &str) -> Result<()> {
+        self.forget_tenant_start(name).await?;
+        self.disown_former_routes(name).await?;
         let doing = || failed("removing a tenant");
         let query = |text| sqlx::query(text).bind(name);
         query("DELETE FROM named_items WHERE tenant = $1").execute(ITEMS.changing(self, name)).await.map_err(doing())?;
@@ -106,5 +113,7 @@ impl Tx {
 fn read_tenant(row: &Row<'_>) -> Result<Tenant> {
     let mut tenant = Tenant::new(row.text("name")?, row.timestamp("created_at")?);
     (tenant.quota, tenant.blocks, tenant.version) = (row.json("quota")?, row.list("blocks")?, row.parsed("version")?);
+    tenant.public_address_quota = row.number("public_address_quota")?;
+    tenant.routing_profile = row.text_if_any("routing_profile")?;
     Ok(tenant)
 }

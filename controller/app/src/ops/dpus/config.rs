@@ -1,8 +1,11 @@
 //! Answers a DPU's poll for its desired configuration.
 
 use fleet::{
-    Dpu, HostRecord, Networks,
-    network::{DesiredInput, boot_rules, close_walls_by_overrides, desired_config, relay_boots},
+    Dpu, HostRecord, Networks, SiteCache,
+    network::{
+        DesiredInput, add_vpc_dns, boot_rules, close_walls_by_overrides, desired_config, dns_vpc, relay_boots,
+        route_public_addresses,
+    },
 };
 use prost::{Message as _, bytes::Bytes};
 use proto::MachineId;
@@ -68,7 +71,7 @@ impl Operations {
             return Err(fenced(id, &dpu.name, &held));
         }
         let (networks, reads_walls) = (cache.networks(), poll.reads_walls);
-        let (networks_revision, encode) = self.config_encoder(record, dpu, &networks, reads_walls)?;
+        let (networks_revision, encode) = self.config_encoder(&cache, record, dpu, &networks, reads_walls)?;
         let revisions = (revision.unwrap_or_default(), networks_revision);
         let tag = config_tag(revisions);
         let encoded = match poll.known_tag {
@@ -85,6 +88,7 @@ impl Operations {
     /// The revision in which the networks of a DPU's configuration last changed, and a function that encodes it.
     pub(super) fn config_encoder<'a>(
         &'a self,
+        cache: &'a SiteCache,
         record: &'a HostRecord,
         dpu: &'a Dpu,
         networks: &'a Networks,
@@ -126,10 +130,14 @@ impl Operations {
                 relay_boots(&mut config, &boot_rules(site, record, boot.url()));
             }
             if reads_walls {
+                route_public_addresses(record, &mut config);
                 config.software = shared.software();
                 config.servers = shared.servers.on_the_wire();
             } else {
                 close_walls_by_overrides(site, &mut config);
+            }
+            if let Some(vpc) = instance.and_then(dns_vpc) {
+                add_vpc_dns(&mut config, record, &cache.dns_of(vpc));
             }
             config.encode_to_vec()
         };

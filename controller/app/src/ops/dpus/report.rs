@@ -1,8 +1,11 @@
 //! Stores what a DPU reports: the versions that it runs, and its health.
 
+use std::sync::Arc;
+
 use fleet::{
-    AppliedReport, ApplyMode, Dpu, HELD_SOURCE, HeldVersions, HostRecord, Instance, Observation, UpdateStage,
-    network::{runs_instance, runs_its_part},
+    AppliedReport, ApplyMode, Dpu, FormerRoute, HELD_SOURCE, HeldVersions, HostRecord, Instance, Observation,
+    UpdateStage,
+    network::{NetworkVersions, runs_instance, runs_its_part},
 };
 use proto::{forge::DpuHoldings, health};
 use store::{StoreError, Tx};
@@ -70,18 +73,27 @@ impl Operations {
         let is_fenced = held.is_some() || record.numbers_of(&dpu.id).held.is_some();
         reported_use.note(&self.store, record, dpu, is_fenced).await?;
         let same = record.observations.get(&dpu.id).is_some_and(|last| observation.repeats(last));
-        if held.is_none() && same && former.is_some_and(|former| repeats(&report, former)) {
+        let former_routes = cache.former_routes.get(dpu.id.as_str());
+        let ends_routes = !former_routes.is_empty() && !is_fenced && confirms_desired(record, dpu, &observation);
+        if held.is_none() && same && !ends_routes && former.is_some_and(|former| repeats(&report, former)) {
             cache.reported(dpu.id.as_str(), now);
             self.dirty.mark_reported(&dpu.host);
             return Ok(());
         }
         let mut tx = self.begin_even_if_paused(caller).await?.batched();
+        if record.host.quarantine.is_some() {
+            // Its operator has to see whether the quarantine is in effect, also on a full disk.
+            tx.use_reserve(store::Reserve::Half);
+        }
         if tx.dpu(&dpu.id).await?.is_none() {
             drop(tx);
             return Err(self.unknown_dpu(&dpu.id, runs).await);
         }
         if let Some(held) = held {
             Box::pin(self.handle_dpu_ahead(&mut tx, dpu, &held, record)).await?;
+        }
+        if ends_routes {
+            Box::pin(end_former_routes(&mut tx, dpu, &observation, &former_routes)).await?;
         }
         note_answer(&mut tx, record, &observation).await?;
         tx.put_observation(&observation).await?;
@@ -129,6 +141,27 @@ fn fence_without_alert(record: &HostRecord, dpu: &Dpu) -> Option<HeldVersions> {
     let held = record.numbers_of(&dpu.id).held?;
     let has_alert = record.health.get(&dpu.id).into_iter().flatten().any(|entry| entry.report.source == HELD_SOURCE);
     if has_alert { None } else { Some(held) }
+}
+
+/// True if a report shows the versions that the DPU is to run.
+fn confirms_desired(record: &HostRecord, dpu: &Dpu, seen: &Observation) -> bool {
+    let runs = NetworkVersions { host: seen.observed_network_version, instance: seen.observed_instance_version };
+    runs == NetworkVersions::desired(record, dpu)
+}
+
+/// Ends a DPU's former routes of public addresses, unless its versions have changed since the cache was read.
+async fn end_former_routes(
+    tx: &mut Tx,
+    dpu: &Dpu,
+    seen: &Observation,
+    routes: &[Arc<FormerRoute>],
+) -> Result<(), StoreError> {
+    if confirms_desired(&tx.host_record(&dpu.host).await?, dpu, seen) {
+        for route in routes {
+            tx.end_former_route(route).await?;
+        }
+    }
+    Ok(())
 }
 
 /// Whether a report says the same as the one before it.

@@ -19,6 +19,10 @@ impl Operations {
         caller.require(Permission::Operate)?;
         let mut tx = self.begin(caller).await?;
         let Some(held) = tx.address(wanted).await? else {
+            if end_routes_of_forgotten(&mut tx, wanted).await? {
+                tx.describe(format!("released public address {wanted} from forgotten DPUs"));
+                return tx.commit().await;
+            }
             return self.release_holdings(tx, wanted).await;
         };
         if !tx.release_forgotten(wanted).await? {
@@ -52,5 +56,28 @@ impl Operations {
             self.store.remember_holdings(dpu, None);
         }
         Ok(())
+    }
+}
+
+/// Ends the former routes of a public address on DPUs that the site has forgotten. Returns false if it has no former route.
+async fn end_routes_of_forgotten(tx: &mut Change<'_>, address: IpAddr) -> Result<bool, OpError> {
+    let mut has_ended_one = false;
+    let mut known_dpu = None;
+    for route in tx.former_routes().await? {
+        if route.address != address {
+            continue;
+        }
+        if let Some(dpu) = tx.dpu(&route.dpu).await? {
+            known_dpu = Some(dpu.name);
+        } else {
+            tx.end_former_route(&route).await?;
+            has_ended_one = true;
+        }
+    }
+    match known_dpu {
+        Some(name) if !has_ended_one => Err(OpError::FailedPrecondition(format!(
+            "address {address} is held until DPU {name} has confirmed its end"
+        ))),
+        _ => Ok(has_ended_one),
     }
 }

@@ -136,6 +136,9 @@ async fn check_no_rival(tx: &mut Tx, record: &HostRecord) -> Result<(), OpError>
         rivals.extend(rivals_of_vpc(tx, &vpc).await?);
     }
     tx.with_holdings(|table| {
+        for address in fleet::network::public_addresses(record) {
+            rivals.extend(table.foreign_holders(Holding::Address(address.into()), &instance.tenant).cloned());
+        }
         let loopbacks = instance.interfaces.iter().filter_map(|interface| interface.vrf_loopback);
         for address in instance.interfaces.iter().flat_map(InstanceInterface::addresses).chain(loopbacks) {
             rivals.extend(table.holders(Holding::Address(address)).cloned());

@@ -92,6 +92,7 @@ impl ReportedUse<'_> {
             holdings.tenant = Some(printable.take(MAX_TENANT_CHARS).collect());
         }
         add_bounded(&mut holdings.own, addresses(&reported.addresses).chain([Holding::Asn(reported.asn)]));
+        add_bounded(&mut holdings.own, addresses(&reported.public_addresses));
         add_bounded(&mut holdings.own, vnis(&reported.vnis).chain(prefixes(&reported.prefixes)));
         add_bounded(&mut holdings.of_peers, vnis(&reported.peer_vnis).chain(prefixes(&reported.peer_prefixes)));
     }

@@ -6,6 +6,7 @@
 use crate::ops::{
     detailed_error::{DetailedError, field_error},
     error::OpError,
+    reason::Reason,
 };
 
 /// Each entry has the beginning of an instance's field, and the server's field for it. The first match counts.
@@ -31,6 +32,9 @@ pub(super) fn with_server_field(refusal: DetailedError) -> DetailedError {
     match refusal.error() {
         OpError::InvalidArgument(_) => field_error(OpError::InvalidArgument, server_field, &fault.why),
         OpError::FailedPrecondition(_) => field_error(OpError::FailedPrecondition, server_field, &fault.why),
+        error if error.is_because(Reason::InUse) => {
+            field_error(OpError::FailedPrecondition, server_field, &fault.why).because(Reason::InUse)
+        }
         _ => refusal,
     }
 }

@@ -30,7 +30,7 @@ use crate::ops::{
 };
 
 /// Returns the one server with this id or name, among those of `tenants` that the caller sees.
-pub(super) fn find_server(
+pub(in crate::ops) fn find_server(
     cache: &SiteCache,
     caller: &Caller,
     tenants: &TenantFilter,

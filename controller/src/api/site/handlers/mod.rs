@@ -17,6 +17,8 @@ mod infiniband;
 mod instances;
 mod interlocks;
 mod networks;
+mod public_addresses;
+mod retention;
 mod rollout;
 mod rule_packs;
 mod security_groups;
@@ -29,8 +31,8 @@ use proto::site::site_server::Site;
 
 use self::{
     access::*, bmcs::*, consoles::*, dpus::*, drivers::*, evidence::*, firmware::*, health::*, hosts::*, infiniband::*,
-    instances::*, interlocks::*, networks::*, rollout::*, rule_packs::*, security_groups::*, sensors::*, servers::*,
-    tenants::*, work::*,
+    instances::*, interlocks::*, networks::*, public_addresses::*, retention::*, rollout::*, rule_packs::*,
+    security_groups::*, sensors::*, servers::*, tenants::*, work::*,
 };
 use super::service::SiteService;
 use crate::api::forward::forward_to_handler;

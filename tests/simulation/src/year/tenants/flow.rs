@@ -106,7 +106,10 @@ impl<'a> Flow<'a> {
 
 fn open_port<'s>(site: &'s Site, server: &Server, address: IpAddr) -> Result<&'s Port, Obstacle> {
     let planes = site.dpus.iter().filter(|dpu| dpu.host == server.at).flat_map(|dpu| dpu.hbn.planes());
-    match planes.flat_map(|plane| &plane.ports).find(|port| port.address == address) {
+    match planes
+        .flat_map(|plane| &plane.ports)
+        .find(|port| port.address == address || port.public_addresses.contains(&address))
+    {
         None => Err(Obstacle::on_dpu(server, "has no port for the server's address")),
         Some(port) if port.is_down => Err(Obstacle::on_dpu(server, "keeps the host's port down")),
         Some(port) => Ok(port),

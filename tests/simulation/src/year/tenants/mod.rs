@@ -4,7 +4,9 @@
 //! draw                          chooses the events of an episode
 //! effects                       carries an event out
 //! servers, networks, operator   the calls for that
+//! vpc_changes                   name servers and further prefixes, with their check
 //! ready, traffic                the checks
+//! public_addresses              their calls and their checks
 //! flow                          follows one packet through groups and DPUs
 //! calls                         binds a call to a tenant, and shows tenants their servers
 //! ```
@@ -15,9 +17,11 @@ mod effects;
 mod flow;
 mod networks;
 mod operator;
+mod public_addresses;
 mod ready;
 mod servers;
 mod traffic;
+mod vpc_changes;
 
 use std::time::Duration;
 
@@ -66,6 +70,8 @@ impl Topic for Tenants {
     async fn judge(&self, site: &mut Site, _shown: &Shown) -> Result<()> {
         look(site).await?;
         ready::judge(site);
+        vpc_changes::judge(site);
+        public_addresses::judge(site).await?;
         traffic::judge(site).await
     }
 
@@ -108,6 +114,7 @@ pub(super) async fn after_restore(site: &mut Site) -> Result<()> {
     site.world.tenants.last_look = Freshness::default();
     site.world.tenants.last_probes = Freshness::default();
     site.world.tenants.reported_broken.clear();
+    site.world.tenants.new_nameservers.clear();
     operator::read_quarantines_back(site).await;
     networks::read_groups_back(site).await
 }

@@ -17,12 +17,19 @@ use crate::{logs::SECRET, site::Site, tenants::TENANTS};
 /// The site offers all tenants an image with this name.
 pub(super) const IMAGE: &str = "debian";
 /// The address blocks, in the order of the tenants.
-const BLOCKS: [&str; 3] = ["10.20.0.0/20", "10.20.16.0/20", "10.20.32.0/20"];
+pub(super) const BLOCKS: [&str; 3] = ["10.20.0.0/20", "10.20.16.0/20", "10.20.32.0/20"];
 
 pub(super) async fn admit_tenants(site: &Site) -> Result<()> {
     let operators = &site.controller.operators;
     for (name, block) in TENANTS.into_iter().zip(BLOCKS) {
-        let tenant = CreateTenantRequest { name: name.into(), blocks: vec![block.into()], ..Default::default() };
+        let routing_profile = if name == "cyan" { "customers" } else { "" }.to_owned();
+        let tenant = CreateTenantRequest {
+            routing_profile,
+            name: name.into(),
+            blocks: vec![block.into()],
+            public_address_quota: 2,
+            ..Default::default()
+        };
         operators.create_tenant(Request::new(tenant)).await.context("creating a tenant")?;
     }
     let url = format!("http://user:{SECRET}@192.0.2.1/disk.qcow2");

@@ -1,0 +1,163 @@
+//! Gives public addresses to tenants, and takes them back.
+
+use std::{
+    collections::HashSet,
+    net::{IpAddr, Ipv4Addr},
+};
+
+use fleet::{Holding, PublicAddress, SiteCache, network::PublicPools};
+use proto::tenants;
+use store::Tx;
+use traffic::limits::MAX_LABEL;
+use types::Timestamp;
+
+use super::{lookup::find_address, view::Viewer};
+use crate::ops::{
+    caller::{Caller, Permission},
+    context::Operations,
+    detailed_error::{DetailedError, field_error, invalid_field},
+    error::OpError,
+    fields::required_tenant,
+    reason::Reason,
+    tenants::accounts::check_tenant_exists,
+};
+
+impl Operations {
+    /// Gives a tenant a public address within its quota.
+    pub async fn create_public_address(
+        &self,
+        caller: &Caller,
+        request: &tenants::CreatePublicAddressRequest,
+    ) -> Result<tenants::PublicAddress, DetailedError> {
+        caller.require(Permission::ManageBelongings)?;
+        let tenant = required_tenant("tenant", caller.tenant_for("tenant", &request.tenant)?)?;
+        let name = &request.name;
+        check_address_name(name)?;
+        self.store.check_pause()?;
+        let (mut tx, cache) = self.changes(caller)?.begin_alone().await?;
+        check_tenant_exists(&cache, caller, &tenant)?;
+        let tenant = tenant.as_str();
+        check_room(&cache, tenant, name)?;
+        let servers = self.rollouts.servers();
+        let pool = chosen_pool(&servers.public_pools, &request.pool)?;
+        let Some(address) = self.free_public_address(&tx, &cache, &servers.public_pools, pool, tenant) else {
+            let why = format!("`{pool}` has no free address: ask an operator");
+            return Err(field_error(OpError::Exhausted, "pool", why).because(Reason::LimitReached));
+        };
+        let public = PublicAddress::new(address, tenant.to_owned(), name.clone(), Timestamp::now());
+        tx.add_public_address(&public).await?;
+        tx.describe_for(tenant, format!("created public address {address} ({name}) of {tenant}"));
+        tx.commit().await?;
+        Ok(Viewer::new(self, &cache, caller).show(&public))
+    }
+
+    /// Takes back an address that is not attached. No other tenant gets it while a DPU may still route it.
+    pub async fn delete_public_address(
+        &self,
+        caller: &Caller,
+        request: &tenants::PublicAddressRef,
+    ) -> Result<(), DetailedError> {
+        caller.require(Permission::ManageBelongings)?;
+        self.store.check_pause()?;
+        let (mut tx, cache) = self.changes(caller)?.begin_alone().await?;
+        let public = find_address(&cache, caller, &request.tenant, &request.name)?;
+        let PublicAddress { address, name, tenant, .. } = &public;
+        if public.instance.is_some() {
+            let why = format!("public address `{name}` is attached to a server: detach it first");
+            return Err(OpError::FailedPrecondition(why).because(Reason::InUse).into());
+        }
+        tx.remove_public_address(&public).await?;
+        tx.describe_for(tenant, format!("deleted public address {address} ({name}) of {tenant}"));
+        Ok(tx.commit().await?)
+    }
+
+    /// Chooses an address that no other tenant's DPU may route, and that an open rollout keeps.
+    fn free_public_address(
+        &self,
+        tx: &Tx,
+        cache: &SiteCache,
+        pools: &PublicPools,
+        pool: &str,
+        tenant: &str,
+    ) -> Option<Ipv4Addr> {
+        let mut taken: HashSet<Ipv4Addr> = cache.public_addresses.all().iter().map(|public| public.address).collect();
+        let mut held_for_tenant = Vec::new();
+        for route in cache.former_routes.all() {
+            if route.tenant == tenant {
+                held_for_tenant.push(route.address);
+            } else {
+                taken.insert(route.address);
+            }
+        }
+        tx.with_holdings(|table| {
+            for holding in table.all() {
+                let Holding::Address(IpAddr::V4(address)) = holding else { continue };
+                let is_tenants = |dpu| table.of(dpu).is_some_and(|holdings| holdings.tenant.as_deref() == Some(tenant));
+                if table.holders(holding).all(is_tenants) {
+                    held_for_tenant.push(address);
+                } else {
+                    taken.insert(address);
+                }
+            }
+        });
+        let target = self.rollouts.fleet.view().and_then(|view| view.target.clone());
+        let future_pools = target.as_ref().map_or(pools, |target| &target.servers.public_pools);
+        let is_free = |address: &Ipv4Addr| !taken.contains(address) && future_pools.pool_of(*address).is_some();
+
+        // These come first, so that a tenant with a silent DPU cannot use up the pool, and gets back what a restore has lost.
+        held_for_tenant.retain(|address| pools.pool_of(*address) == Some(pool));
+        if let Some(address) = held_for_tenant.into_iter().find(is_free) {
+            return Some(address);
+        }
+        // The first free addresses are the likeliest to have been given out by a database that is lost.
+        if tx.may_have_lost_numbers() {
+            pools.addresses(pool).rfind(is_free)
+        } else {
+            pools.addresses(pool).find(is_free)
+        }
+    }
+}
+
+fn check_address_name(name: &str) -> Result<(), DetailedError> {
+    let is_plain = name.bytes().all(|byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'-'));
+    if name.is_empty() || name.len() > MAX_LABEL || !is_plain {
+        return Err(invalid_field(
+            "name",
+            format_args!("must have 1 to {MAX_LABEL} lower-case letters, digits and `-`"),
+        ));
+    }
+    Ok(())
+}
+
+/// Refuses a name that the tenant has used, and an address beyond its quota.
+fn check_room(cache: &SiteCache, tenant: &str, name: &str) -> Result<(), DetailedError> {
+    let owned = cache.public_addresses.get(tenant);
+    if owned.iter().any(|public| public.name == name) {
+        let why = format!("there is a public address `{name}` already");
+        return Err(field_error(OpError::AlreadyExists, "name", why).because(Reason::NameTaken));
+    }
+    let quota = cache.tenants.get(tenant).pop().map_or(0, |tenant| tenant.public_address_quota);
+    if owned.len() >= quota as usize {
+        let why = format!(
+            "tenant `{tenant}` may have {quota} public addresses, and has {}: an operator sets that quota",
+            owned.len()
+        );
+        return Err(OpError::Exhausted(why).because(Reason::QuotaExceeded).into());
+    }
+    Ok(())
+}
+
+/// Returns the pool that a request names, or else the site's only one.
+fn chosen_pool<'a>(pools: &'a PublicPools, named: &'a str) -> Result<&'a str, DetailedError> {
+    let names = pools.names();
+    match names.as_slice() {
+        [] => Err(OpError::FailedPrecondition("the site has no pool of public addresses".to_owned()).into()),
+        [only] if named.is_empty() => Ok(*only),
+        _ if names.contains(&named) => Ok(named),
+        _ if named.is_empty() => Err(invalid_field("pool", format_args!("name one of {}", names.join(", ")))),
+        _ => {
+            let why = format!("the site has only {}", names.join(", "));
+            Err(invalid_field("pool", why).because(Reason::UnknownName))
+        }
+    }
+}

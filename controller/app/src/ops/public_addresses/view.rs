@@ -1,0 +1,126 @@
+//! Shows a public address. Only what DPUs have confirmed counts as done, and a tenant is told no DPU's name.
+
+use std::{collections::HashMap, net::Ipv4Addr};
+
+use fleet::{
+    Holding, HostRecord, PublicAddress, SiteCache,
+    network::{PublicObstacle, public_addresses, public_dpu, public_port, unconverged},
+};
+use proto::{MachineId, tenants};
+use types::Timestamp;
+
+use crate::{
+    ops::{caller::Caller, context::Operations},
+    status::dpu_health::silence_limit,
+};
+
+const UNCONFIRMED: &str = "the server's network has not confirmed it yet";
+
+/// Why an address is not as its tenant has asked.
+enum Trouble {
+    Pending(String),
+    Failed(String),
+}
+
+/// Shows addresses to one caller.
+pub(super) struct Viewer<'a> {
+    ops: &'a Operations,
+    cache: &'a SiteCache,
+    caller: &'a Caller,
+    /// The map has one DPU for each address that has former routes.
+    former_dpus: HashMap<Ipv4Addr, MachineId>,
+}
+
+impl<'a> Viewer<'a> {
+    pub(super) fn new(ops: &'a Operations, cache: &'a SiteCache, caller: &'a Caller) -> Self {
+        let former_dpus = cache.former_routes.all().iter().map(|route| (route.address, route.dpu.clone())).collect();
+        Self { ops, cache, caller, former_dpus }
+    }
+
+    pub(super) fn show(&self, public: &PublicAddress) -> tenants::PublicAddress {
+        let record = self.host_of(public);
+        let instance = record.as_ref().and_then(|record| record.instance.as_ref());
+        let of_server = record.as_ref().and_then(|record| self.trouble_of_server(public, record));
+        let (state, details) = match of_server.or_else(|| self.trouble_of_former_server(public)) {
+            Some(Trouble::Pending(details)) => ("pending", details),
+            Some(Trouble::Failed(details)) => ("failed", details),
+            None if instance.is_some() => ("attached", String::new()),
+            None => ("detached", String::new()),
+        };
+        tenants::PublicAddress {
+            name: public.name.clone(),
+            tenant: public.tenant.clone(),
+            address: public.address.to_string(),
+            pool: self.ops.rollouts.servers().public_pools.pool_of(public.address).unwrap_or_default().to_owned(),
+            server: instance.map(|instance| instance.metadata.name.clone()).unwrap_or_default(),
+            server_id: instance.map(|instance| instance.id.to_string()).unwrap_or_default(),
+            state: state.to_owned(),
+            details,
+            created_at: public.created_at.to_string(),
+        }
+    }
+
+    /// The cache changes while a request runs, so the host is checked for the address's own instance.
+    fn host_of(&self, public: &PublicAddress) -> Option<HostRecord> {
+        let id = public.instance?;
+        let record = self.cache.current(&self.cache.host_of_instance(id)?)?;
+        if record.instance.as_ref()?.id == id { Some(record) } else { None }
+    }
+
+    fn trouble_of_server(&self, public: &PublicAddress, record: &HostRecord) -> Option<Trouble> {
+        let pending = |details: &str| Some(Trouble::Pending(details.to_owned()));
+        let failed = |details: &str| Some(Trouble::Failed(details.to_owned()));
+        if record.host.quarantine.is_some() {
+            return failed("an operator has cut the server off");
+        }
+        if !public_addresses(record).contains(&public.address) {
+            return pending("the server's network does not have it: attach it again if this lasts");
+        }
+        let Some(dpu) = public_dpu(record) else { return pending(UNCONFIRMED) };
+        let Some(report) = record.observations.get(&dpu.id) else { return pending(UNCONFIRMED) };
+        if let Some(obstacle) = self.obstacle(record) {
+            return failed(&obstacle.to_string());
+        }
+        let is_behind = unconverged(record, dpu).is_some();
+        if is_behind && report.network_error.is_some() {
+            return failed("the server's network could not apply its configuration: ask an operator");
+        }
+        let is_from_backup = Some(report.observed_at) <= self.ops.store.last_restored_at();
+        let is_fenced = record.numbers_of(&dpu.id).held.is_some();
+        if is_behind || is_from_backup || is_fenced || record.host.use_admin_network {
+            return pending(UNCONFIRMED);
+        }
+        if Timestamp::now().since(report.observed_at) > silence_limit(&self.ops.queries.rules().of(record)) {
+            return pending("the server's network does not report");
+        }
+        None
+    }
+
+    fn obstacle(&self, record: &HostRecord) -> Option<PublicObstacle> {
+        let instance = record.instance.as_ref()?;
+        let config = self.ops.config_of(record).ok()?;
+        let networks = self.cache.networks();
+        let Some(vpc) = public_port(&instance.interfaces).and_then(|port| networks.vpc(port.vpc)) else {
+            return Some(PublicObstacle::NoPort);
+        };
+        PublicObstacle::in_network(&config.network, instance, vpc).or_else(|| PublicObstacle::in_software(record, vpc))
+    }
+
+    fn trouble_of_former_server(&self, public: &PublicAddress) -> Option<Trouble> {
+        let address = public.address;
+        let since_restore =
+            || self.ops.store.with_holdings(|table| table.holders(Holding::Address(address.into())).next().cloned());
+        let id = self.former_dpus.get(&address).cloned().or_else(since_restore)?;
+        let record = self.cache.host_of_dpu(&id);
+        let is_for_tenant = self.caller.tenant().is_some();
+        let details = match record.as_ref().and_then(|record| record.dpu(&id)) {
+            Some(_) if is_for_tenant => "a former server's network has not confirmed its end yet".to_owned(),
+            None if is_for_tenant => "an operator has yet to confirm its end on a former server's network".to_owned(),
+            Some(dpu) => format!("DPU {} has not confirmed its end yet", dpu.name),
+            None => format!(
+                "the removed DPU {id} may still route it: once that is off, run `sitectl address release {address}`"
+            ),
+        };
+        Some(Trouble::Pending(details))
+    }
+}

@@ -1,0 +1,137 @@
+//! `sitectl public-address`.
+
+use proto::tenants::{
+    AttachPublicAddressRequest, CreatePublicAddressRequest, CreateServersRequest, ListPublicAddressesRequest,
+    PublicAddress, PublicAddressRef, PublicAddresses, Server,
+};
+
+use crate::{
+    arguments::OfTenant,
+    connect::{Controller, all_pages},
+    failure::Failure,
+    output::{Format, table},
+    terminal::warn,
+};
+
+#[derive(clap::Subcommand)]
+pub(crate) enum PublicAddressCommand {
+    /// Takes an address from a pool, within the tenant's quota
+    Create {
+        /// Its name
+        name: String,
+        /// The pool, if the site has several
+        #[arg(long)]
+        pool: Option<String>,
+        #[command(flatten)]
+        of: OfTenant,
+    },
+    /// Lists public addresses with their servers and states
+    List(OfTenant),
+    /// Shows one address, and what it waits for
+    Show(Named),
+    /// Routes an address to a server with a security group, in place of any other; nothing restarts
+    #[command(after_help = "Example:\n  sitectl public-address attach front web-2")]
+    Attach {
+        #[command(flatten)]
+        address: Named,
+        /// Name or id of the server
+        server: String,
+    },
+    /// Takes an address from its server; the tenant keeps it
+    Detach(Named),
+    /// Gives back an address that has no server
+    Delete(Named),
+}
+
+#[derive(clap::Args)]
+pub(crate) struct Named {
+    /// Its name, or the address itself
+    name: String,
+    #[command(flatten)]
+    of: OfTenant,
+}
+
+impl Named {
+    fn reference(&self) -> PublicAddressRef {
+        PublicAddressRef { name: self.name.clone(), tenant: self.of.tenant.clone() }
+    }
+}
+
+pub(crate) async fn run(
+    command: PublicAddressCommand,
+    mut controller: Controller,
+    format: Format,
+) -> Result<String, Failure> {
+    let failure = controller.failure();
+    let site = &mut controller.site;
+    let response = match command {
+        PublicAddressCommand::Create { name, pool, of } => {
+            let request = CreatePublicAddressRequest { name, tenant: of.tenant, pool: pool.unwrap_or_default() };
+            site.create_public_address(request).await
+        }
+        PublicAddressCommand::Show(address) => site.get_public_address(address.reference()).await,
+        PublicAddressCommand::Attach { address, server } => {
+            let request = AttachPublicAddressRequest { name: address.name, tenant: address.of.tenant, server };
+            site.attach_public_address(request).await
+        }
+        PublicAddressCommand::Detach(address) => site.detach_public_address(address.reference()).await,
+        PublicAddressCommand::Delete(address) => {
+            site.delete_public_address(address.reference()).await.map_err(failure)?;
+            return format.answer(&serde_json::json!({}), |_| format!("{} is deleted", address.name));
+        }
+        PublicAddressCommand::List(OfTenant { tenant }) => {
+            let pages = all_pages(async |page_token| {
+                let request = ListPublicAddressesRequest { tenant: tenant.clone(), page_token, ..Default::default() };
+                let page = site.list_public_addresses(request).await?.into_inner();
+                Ok((page.public_addresses, page.next_page_token))
+            });
+            let all = PublicAddresses { public_addresses: pages.await.map_err(failure)?, ..Default::default() };
+            return format.answer(&all, |all| list(&all.public_addresses));
+        }
+    };
+    format.answer(response.map_err(failure)?.get_ref(), |public| list(std::slice::from_ref(public)))
+}
+
+/// Creates one server, and attaches an address at once. It never takes the address from another server.
+pub(crate) async fn create_server_with(
+    controller: &mut Controller,
+    name: String,
+    request: CreateServersRequest,
+) -> Result<Vec<Server>, Failure> {
+    if request.count() > 1 {
+        return Err(Failure::Usage("--public-address is for one server: leave out --count".to_owned()));
+    }
+    let reference = PublicAddressRef { name: name.clone(), tenant: request.tenant.clone() };
+    let public = controller.site.get_public_address(reference).await.map_err(controller.failure())?.into_inner();
+    if !public.server_id.is_empty() && public.server != request.name {
+        return Err(Failure::Refused(format!("{name} is attached to server {}: detach it first", server_of(&public))));
+    }
+    let request = CreateServersRequest { tenant: public.tenant.clone(), ..request };
+    let mut servers = controller.site.create_servers(request).await.map_err(controller.failure())?.into_inner().servers;
+    if let Some(server) = servers.first_mut() {
+        let request = AttachPublicAddressRequest { name, tenant: public.tenant, server: server.id.clone() };
+        if let Err(status) = controller.site.attach_public_address(request).await {
+            warn(&format!("{} is created, but without the address: see `sitectl public-address attach`", server.name));
+            return Err(controller.failure()(status));
+        }
+        if !server.public_addresses.contains(&public.address) {
+            server.public_addresses.push(public.address);
+        }
+    }
+    Ok(servers)
+}
+
+/// Returns the name of an address's server, or the id of one without a name.
+fn server_of(public: &PublicAddress) -> &String {
+    if public.server.is_empty() { &public.server_id } else { &public.server }
+}
+
+fn list(addresses: &[PublicAddress]) -> String {
+    let row = |public: &PublicAddress| {
+        let server = server_of(public);
+        [&public.name, &public.tenant, &public.address, &public.pool, server, &public.state, &public.details]
+            .map(String::clone)
+    };
+    let headers = ["NAME", "TENANT", "ADDRESS", "POOL", "SERVER", "STATE", "DETAILS"];
+    table(headers, addresses.iter().map(row).collect(), "no public addresses")
+}

@@ -1,0 +1,217 @@
+//! Public addresses: who gets them, what DPUs are told, and what waits for a DPU.
+
+use controller::SiteFile;
+use proto::{
+    MachineId,
+    forge::{self, forge_client::ForgeClient},
+};
+use serde_json::{Value, json};
+use tonic::transport::Channel;
+
+use super::{Market, each};
+use crate::support::{DPUS, Database, acknowledgement, dpu, eventually, site_text};
+
+on_each_database! {
+    an_address_goes_to_another_tenant_only_after_its_end_is_confirmed,
+}
+
+const ADDRESS: &str = "198.18.0.7";
+const POOL: &str = "  public_pools: {internet: 198.18.0.7/32}\n";
+/// The servers `web-1` and `web-2` get the hosts with these numbers.
+const FIRST: usize = 5;
+const SECOND: usize = 6;
+
+/// A site with one public address, which acme has taken as `front`. Its two servers have the group `ssh`.
+struct PublicSite {
+    market: Market,
+    forge: ForgeClient<Channel>,
+}
+
+impl PublicSite {
+    async fn start(database: &Database, vpc: &str) -> Self {
+        let market = Market::with_pools(database, "calls_per_second = 10000", POOL).await;
+        let Market { acme, operator, .. } = &market;
+        assert_eq!(acme.refusal("POST public-addresses", json!({ "name": "front" })).await, "429 quota_exceeded");
+        for tenant in ["acme", "globex"] {
+            operator.must(&format!("PATCH tenants/{tenant}"), json!({ "public_address_quota": 1 })).await;
+        }
+        assert_eq!(acme.must("POST public-addresses", json!({ "name": "front" })).await["address"], ADDRESS);
+        acme.must("POST vpcs", json!({ "name": "routed", "virtualization": "fnn" })).await;
+        acme.must("PUT security-groups/ssh", json!({})).await;
+        let servers =
+            json!({ "name": "web", "count": 2, "type": "gpu-8", "same": "rack", "vpc": vpc, "security_group": "ssh" });
+        acme.must("POST servers", servers).await;
+        let forge = ForgeClient::new(market.site.channel(Some(&market.site.ca.unit("operators"))));
+        let site = Self { market, forge };
+        for host in [FIRST, SECOND] {
+            eventually("the tenant's network", async || !site.config(&dpu(host, 0)).await.use_admin_network).await;
+            site.confirm(host).await;
+        }
+        site
+    }
+
+    async fn config(&self, dpu: &MachineId) -> forge::ManagedHostNetworkConfigResponse {
+        let mut request =
+            tonic::Request::new(forge::ManagedHostNetworkConfigRequest { dpu_machine_id: Some(dpu.into()) });
+        request.metadata_mut().insert(proto::READS_WALLS, "1".parse().unwrap());
+        self.forge.clone().get_managed_host_network_config(request).await.unwrap().into_inner()
+    }
+
+    async fn routed_to(&self, host: usize) -> Vec<String> {
+        let ports = self.config(&dpu(host, 0)).await.tenant_interfaces;
+        ports.into_iter().flat_map(|port| port.public_addresses).collect()
+    }
+
+    async fn report(&self, dpu: &MachineId, config: &forge::ManagedHostNetworkConfigResponse, is_able: bool) {
+        let mut status = acknowledgement(dpu, config);
+        status.software = Some(forge::RunningSoftware {
+            routes_public_bridged: is_able,
+            routes_public_routed: is_able,
+            ..Default::default()
+        });
+        self.forge.clone().record_dpu_network_status(status).await.unwrap();
+    }
+
+    async fn confirm(&self, host: usize) {
+        for position in 0..DPUS {
+            let dpu = dpu(host, position);
+            self.report(&dpu, &self.config(&dpu).await, true).await;
+        }
+    }
+
+    async fn attach(&self, server: &str) -> String {
+        self.market.acme.refusal("POST public-addresses/front/attach", json!({ "server": server })).await
+    }
+
+    async fn state(&self) -> Value {
+        self.market.acme.get("public-addresses/front").await["state"].clone()
+    }
+
+    /// Gives the address back, and checks that globex does not get it.
+    async fn give_back_in_vain(&self) {
+        self.market.acme.must("DELETE public-addresses/front", Value::Null).await;
+        assert_eq!(self.take_as_globex().await, "429 limit_reached pool");
+    }
+
+    async fn take_as_globex(&self) -> String {
+        self.market.globex.refusal("POST public-addresses", json!({ "name": "next" })).await
+    }
+}
+
+async fn an_address_goes_to_another_tenant_only_after_its_end_is_confirmed(database: &Database) {
+    let site = PublicSite::start(database, "blue").await;
+    let acme = &site.market.acme;
+    let before = site.config(&dpu(FIRST, 0)).await;
+    assert_eq!(site.attach("web-1").await, "200");
+    assert_eq!(site.routed_to(FIRST).await, [ADDRESS]);
+    assert_eq!(site.state().await, "pending");
+    site.confirm(FIRST).await;
+    assert_eq!(site.attach("web-1").await, "200");
+    assert_eq!(site.state().await, "attached");
+    assert_eq!(acme.get("servers/web-1").await["public_addresses"], json!([ADDRESS]));
+
+    assert_eq!(site.attach("web-2").await, "200");
+    assert!(site.routed_to(FIRST).await.is_empty());
+    assert_eq!(site.routed_to(SECOND).await, [ADDRESS]);
+    site.confirm(SECOND).await;
+    // A late report from before the address proves nothing.
+    site.report(&dpu(FIRST, 0), &before, true).await;
+    assert_eq!(site.state().await, "pending");
+    site.confirm(FIRST).await;
+    assert_eq!(site.state().await, "attached");
+
+    acme.must("DELETE servers/web-2", Value::Null).await;
+    assert!(site.routed_to(SECOND).await.is_empty());
+    site.give_back_in_vain().await;
+    assert_eq!(site.market.operator.call(&format!("DELETE addresses/{ADDRESS}"), Value::Null).await.0, 409);
+    assert_eq!(acme.must("POST public-addresses", json!({ "name": "front" })).await["state"], "pending");
+    site.give_back_in_vain().await;
+    eventually("the address to be free", async || {
+        site.confirm(SECOND).await;
+        site.take_as_globex().await == "201"
+    })
+    .await;
+    let events = acme.get("audit-events").await.to_string();
+    assert!(events.contains("moved public address 198.18.0.7 (front)"), "{events}");
+    site.market.site.daemon.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_address_of_a_deleted_host_waits_for_an_operator() {
+    let site = PublicSite::start(&Database::sqlite(), "blue").await;
+    let Market { acme, operator, .. } = &site.market;
+    assert_eq!(site.attach("web-1").await, "200");
+    operator.must(&format!("POST hosts/host-{FIRST}/requests"), json!({ "kind": "force_delete" })).await;
+    eventually("the host's deletion", async || {
+        let front = acme.get("public-addresses/front").await;
+        front["details"].to_string().contains("an operator has yet to confirm")
+    })
+    .await;
+    assert_eq!(site.state().await, "pending");
+    site.give_back_in_vain().await;
+    operator.must(&format!("DELETE addresses/{ADDRESS}"), Value::Null).await;
+    assert_eq!(site.take_as_globex().await, "201");
+    site.market.site.daemon.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn what_an_address_needs_is_demanded_and_cannot_be_taken_away() {
+    let site = PublicSite::start(&Database::sqlite(), "routed").await;
+    let Market { acme, globex, operator, .. } = &site.market;
+    let no_group = json!({ "security_group": "" });
+    acme.must("PATCH servers/web-2", no_group.clone()).await;
+    assert_eq!(site.attach("web-2").await, "409 refused server");
+    let primary = dpu(FIRST, 0);
+    site.report(&primary, &site.config(&primary).await, false).await;
+    assert_eq!(site.attach("web-1").await, "409 refused server");
+    site.confirm(FIRST).await;
+    assert_eq!(site.attach("web-1").await, "200");
+
+    assert_eq!(acme.refusal("PATCH servers/web-1", no_group.clone()).await, "409 in_use security_group");
+    acme.must("PUT vpcs/routed/security-group", json!({ "group": "ssh" })).await;
+    acme.must("PATCH servers/web-1", no_group).await;
+    for (line, body) in [
+        ("PUT vpcs/routed@acme/security-group", json!({ "group": "" })),
+        ("PUT vpcs/routed@acme/source-check", json!({ "source_check": false })),
+        ("DELETE public-addresses/front", Value::Null),
+    ] {
+        let answer = operator.send(line, body, &[]).await.text().await.unwrap();
+        assert!(answer.contains("in_use") && answer.contains("detach"), "{line}: {answer}");
+    }
+    let file = std::fs::read_to_string(site.market.site._dir.path().join("site.yaml")).unwrap();
+    for (removed, fault) in
+        [(POOL, "would be in no pool"), ("leak_default_route_from_underlay: true, ", "is attached in VPC")]
+    {
+        let plan = operator.must("POST rollout/plan", json!({ "site_file": file.replace(removed, "") })).await;
+        assert!(plan["faults"].to_string().contains(fault), "{plan}");
+    }
+
+    assert_eq!(each(&globex.get("public-addresses?tenant=acme").await["public_addresses"], "name"), "");
+    assert_eq!(globex.refusal(&format!("POST public-addresses/{ADDRESS}/detach"), json!({})).await, "404 not_found");
+    let foreign = globex.must("POST servers", json!({ "name": "db", "type": "cpu" })).await;
+    let request = json!({ "server": foreign["servers"][0]["id"] });
+    assert_eq!(operator.refusal("POST public-addresses/front/attach", request).await, "400 unknown_name server");
+
+    site.report(&primary, &site.config(&primary).await, false).await;
+    assert_eq!(site.state().await, "failed");
+    site.market.site.daemon.stop().await;
+}
+
+#[test]
+fn a_pool_that_cannot_work_is_refused() {
+    for (pools, fault) in [
+        ("{a: 198.18.0.0/24, b: [198.18.0.128/25]}", "198.18.0.0/24 of pool `a`"),
+        ("{a: 10.180.60.0/28}", "the admin segment"),
+        ("{a: 10.7.0.0/24}", "site_fabric_prefixes"),
+        ("{a: 203.0.113.0/28}", "may announce"),
+        ("{a: 224.0.0.0/24}", "multicast"),
+        ("{a: 198.18.0.1/24}", "bits beyond"),
+        ("{a: '2001:db8::/64'}", "not IPv4"),
+        ("{a: }", "needs a prefix"),
+        ("{a b: 198.18.0.0/24}", "a pool's name"),
+    ] {
+        let text = site_text(1).replace("  domain:", &format!("  public_pools: {pools}\n  domain:"));
+        let error = SiteFile::parse_network("site.yaml", &text).unwrap_err().to_string();
+        assert!(error.contains(fault), "{pools}: {error}");
+    }
+}

@@ -1,0 +1,27 @@
+title: A public address has one tenant, although a DPU is cut off and a backup is restored
+events:
+  - tenants: {do: put_group, tenant: amber, name: ssh, stateful: true, rules: [{direction: ingress, action: permit, protocol: tcp, ports: "22"}]}
+  - tenants: {do: put_group, tenant: blue, name: ssh, stateful: true, rules: [{direction: ingress, action: permit, protocol: tcp, ports: "22"}]}
+  - tenants: {do: create_vpc, tenant: amber, name: routed, routed: true}
+  - tenants: {do: create_server, tenant: amber, name: a, group: ssh, host: 1}
+  - tenants: {do: create_server, tenant: amber, name: b, group: ssh, vpc: routed, host: 2}
+  - tenants: {do: create_server, tenant: blue, name: c, group: ssh, host: 3}
+  - rest
+  - tenants: {do: attach_address, tenant: amber, name: www, server: a}
+  - wait: 60
+  - rollouts: {do: cut_off, host: 1, secs: 150}
+  - tenants: {do: attach_address, tenant: amber, name: www, server: b}
+  - wait: 30
+  - tenants: {do: delete_address, tenant: amber, name: www}
+  - tenants: {do: attach_address, tenant: blue, name: www, server: c}
+  - wait: 240
+  - recovery: {do: back_up}
+  - tenants: {do: attach_address, tenant: amber, name: www, server: b}
+  - wait: 60
+  - recovery: {do: restore}
+  - wait: 90
+  - recovery: {do: resume, force: true}
+  - tenants: {do: attach_address, tenant: blue, name: login, server: c}
+  - recovery: {do: recover}
+  - tenants: {do: attach_address, tenant: amber, name: www, server: b}
+  - wait: 420
