@@ -36,6 +36,20 @@ tests:
     exp_samples:
     - {labels: '{alertname="HostsHeld",interlock="tenant"}', value: 1}
     - {labels: '{alertname="InterruptionsStopped"}', value: 1}
+- name: a low disk pages, and a large database warns only without a retention
+  interval: 1m
+  input_series:
+  - {series: 'site_controller_disk_low{instance="a"}', values: 1x5}
+  - {series: 'site_controller_database_size_bytes{instance="a"}', values: 2000000000x5}
+  - {series: 'site_controller_retention_set{instance="a"}', values: 1x5}
+  - {series: 'site_controller_database_size_bytes{instance="b"}', values: 2000000000x5}
+  - {series: 'site_controller_retention_set{instance="b"}', values: 0x5}
+  promql_expr_test:
+  - expr: count by (alertname, instance) (ALERTS{alertstate="firing",alertname=~"Database.*"})
+    eval_time: 5m
+    exp_samples:
+    - {labels: '{alertname="DatabaseDiskLow",instance="a"}', value: 1}
+    - {labels: '{alertname="DatabaseGrowsWithoutRetention",instance="b"}', value: 1}
 - name: a host that stays in a circle pages
   interval: 1m
   input_series:

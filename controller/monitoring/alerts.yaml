@@ -18,6 +18,21 @@ groups:
       runbook_url: file:///usr/share/doc/site-controller/docs/alerts.md#sitecontrollerdatabasenotwritable
       summary: The controller cannot write its database
       description: Nothing changes until the cause, e.g. a full disk, is gone. See the controller's log.
+  - alert: DatabaseDiskLow
+    expr: site_controller_disk_low == 1
+    for: 1m
+    labels: {severity: critical}
+    annotations:
+      runbook_url: file:///usr/share/doc/site-controller/docs/alerts.md#databasedisklow
+      summary: The database's disk is nearly full
+      description: Tenants' changes are refused until there is room again.
+  - alert: DatabaseGrowsWithoutRetention
+    expr: site_controller_database_size_bytes > 2^30 and site_controller_retention_set == 0
+    labels: {severity: warning}
+    annotations:
+      runbook_url: file:///usr/share/doc/site-controller/docs/alerts.md#databasegrowswithoutretention
+      summary: The database has more than 1 GiB, and keeps all records
+      description: Choose how long records are kept, with `sitectl retention update`.
   - alert: SitePaused
     expr: site_controller_site_paused == 1
     for: 10m

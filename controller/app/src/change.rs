@@ -75,6 +75,11 @@ impl<'a, E: From<StoreError>> Change<'a, E> {
         Ok(())
     }
 
+    /// Commits if it has [changed records](Tx::has_changed_records), and otherwise stores nothing.
+    pub(crate) async fn commit_if_changed(self) -> Result<(), E> {
+        if self.tx.has_changed_records() { self.commit().await } else { self.confirm().await }
+    }
+
     /// Ends without a change or an audit event, once what it has read is committed.
     pub(crate) async fn confirm(self) -> Result<(), E> {
         Ok(self.tx.confirm().await?)

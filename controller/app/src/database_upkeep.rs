@@ -73,7 +73,7 @@ impl Driver for LoginFile {
 /// Marks how far the database has come, so that a start knows an older copy of it.
 pub(crate) struct Progress {
     store: Store,
-    /// The count of commits that the last mark covers, with its own.
+    /// The count of changes that the last mark covers.
     marked: Option<u64>,
 }
 
@@ -94,10 +94,10 @@ impl Driver for Progress {
     }
 
     async fn pass(&mut self) -> Result<(), PassError> {
-        let commits = self.store.load().commits();
-        if self.marked.is_none_or(|marked| commits > marked) {
+        let changes = self.store.writing().changes();
+        if self.marked != Some(changes) {
             self.store.mark_progress().await?;
-            self.marked = Some(commits + 1);
+            self.marked = Some(changes);
         }
         Ok(())
     }

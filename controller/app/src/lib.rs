@@ -13,6 +13,7 @@
 //! site                    the wiring of all this
 //! explore                 finds the BMCs of expected hosts, and pairs DPUs with their hosts
 //! ops                     the use cases, which every interface calls
+//! retention               exports and removes old records
 //! rollout                 what all DPUs share, and how a change of it reaches them
 //! reconcile               for each host: upkeep, decide, schedule
 //! rule_packs              the active rules, canaries, replays, and queries to them
@@ -66,6 +67,7 @@ pub mod network;
 pub mod ops;
 mod periodic_work;
 pub mod reconcile;
+pub mod retention;
 pub mod rollout;
 pub mod rule_packs;
 pub mod sensors;
@@ -81,7 +83,7 @@ pub use act::{ActionEntry, ActionError, JournalEntry, action_dictionary};
 pub use bmc_keys::BmcKeys;
 pub use claim_watch::ClaimWatch;
 pub use firmware::Catalogue;
-pub use input::{ca_certificates, checksum, ssh_key, user_data};
+pub use input::{ca_certificates, checksum, image_format, ssh_key, user_data};
 pub use interlocks::{Held, Interlock};
 pub use inventory::{AddedHosts, add_hosts};
 pub use leaf_certificate::{leaf_certificate, set_validity};

@@ -79,14 +79,14 @@ pub(crate) fn make_certificates(dir: &Path) -> Result<()> {
 }
 
 impl Daemon {
-    /// A controller with its files in `dir`, where the site file is already.
+    /// A controller with its files in `dir`, where the site file is already. It runs its built-in rules.
     pub(crate) fn new(program: &Path, dir: &Path, name: &str, database: &str) -> Result<Self> {
         // The controller says only where it serves agents, so its metrics get a port that is free now.
         let (metrics, ui) = (testbed::reserved_address()?, testbed::reserved_address()?);
         let standby = database.starts_with("postgres");
         let mut config = format!(
             "listen = '127.0.0.1:0'\nmetrics_listen = '{metrics}'\ndatabase = '{database}'\nstandby = {standby}\n\
-             ui_listen = '{ui}'\nrules = '{PACK}'\nsite_file = 'site.yaml'\naddress_file = '{name}.address'\n\
+             ui_listen = '{ui}'\nsite_file = 'site.yaml'\naddress_file = '{name}.address'\n\
              [site]\nattestation = false\n\
              bom_validation = false\ndpf = false\ninfiniband = false\nnvlink = false\nspdm = false\nsupernics = false\n\
              hardware_health = 'disabled'\nmachine_validation = false\n[rollout]\nsoak_secs = 0\n"
@@ -106,6 +106,10 @@ impl Daemon {
         command.arg("--config").arg(file("toml"));
         let process = Process::new("site-controller", command, file("log"));
         Ok(Self { process, dir: dir.to_owned(), address_file: file("address"), metrics, boot, ui })
+    }
+
+    pub(crate) fn ui_address(&self) -> SocketAddr {
+        self.ui
     }
 
     pub(crate) fn boot_address(&self) -> SocketAddr {
@@ -186,12 +190,18 @@ impl Daemon {
 
     /// Waits until all these gauges are 0.
     pub(crate) async fn until_none(&self, gauges: &[&str]) -> Result<()> {
+        self.until_none_every(gauges, Duration::from_millis(20)).await
+    }
+
+    /// Does the same with this pause between two scrapes. These do not hold up the caller's thread.
+    pub(crate) async fn until_none_every(&self, gauges: &[&str], pause: Duration) -> Result<()> {
+        let address = self.metrics;
         loop {
-            let metrics = self.metrics()?;
+            let metrics = tokio::task::spawn_blocking(move || scrape(address)).await??;
             if gauges.iter().map(|name| value(&metrics, name)).sum::<Result<f64>>()? == 0.0 {
                 return Ok(());
             }
-            tokio::time::sleep(Duration::from_millis(20)).await;
+            tokio::time::sleep(pause).await;
         }
     }
 
@@ -205,14 +215,10 @@ impl Daemon {
 
     pub(crate) fn usage(&self) -> Result<Usage> {
         let metrics = self.metrics()?;
-        let stat = self.proc_file("stat")?;
-        // After the name in parentheses: state, and then 10 fields up to utime and stime.
-        let fields: Vec<&str> = stat.rsplit(')').next().unwrap_or_default().split_whitespace().collect();
-        let ticks = fields.iter().skip(11).take(2).map(|field| field.parse::<f64>()).sum::<Result<f64, _>>()?;
         Ok(Usage {
             at: Instant::now(),
             seconds: 0.0,
-            cpu: ticks / TICKS,
+            cpu: cpu_seconds(self.process.id().context("the controller does not run")?)?,
             statements: value(&metrics, "database_statements_total")?,
             rows: value(&metrics, "database_rows_total")?,
             decisions: value(&metrics, "reconcile_decisions_total")?,
@@ -225,11 +231,12 @@ impl Daemon {
         Ok(field(&self.proc_file("status")?, "VmRSS:")? as u64)
     }
 
+    pub(crate) fn peak_resident_kib(&self) -> Result<f64> {
+        field(&self.proc_file("status")?, "VmHWM:")
+    }
+
     pub(crate) fn metrics(&self) -> Result<Metrics> {
-        let text = http_get(self.metrics, "/metrics")?;
-        let values = text.lines().filter_map(|line| line.rsplit_once(' '));
-        let own = |name: &str| name.strip_prefix("site_controller_").map(str::to_owned);
-        Ok(values.filter_map(|(name, value)| Some((own(name)?, value.parse().ok()?))).collect())
+        scrape(self.metrics)
     }
 
     /// A page of the web UI. With certificates, it would need a login.
@@ -241,6 +248,22 @@ impl Daemon {
         let process = self.process.id().context("the controller does not run")?;
         Ok(fs::read_to_string(format!("/proc/{process}/{name}"))?)
     }
+}
+
+/// Returns the CPU time that a process has used.
+pub(crate) fn cpu_seconds(process: u32) -> Result<f64> {
+    let stat = fs::read_to_string(format!("/proc/{process}/stat"))?;
+    // After the name in parentheses: state, and then 10 fields up to utime and stime.
+    let fields: Vec<&str> = stat.rsplit(')').next().unwrap_or_default().split_whitespace().collect();
+    let ticks = fields.iter().skip(11).take(2).map(|field| field.parse::<f64>()).sum::<Result<f64, _>>()?;
+    Ok(ticks / TICKS)
+}
+
+fn scrape(address: SocketAddr) -> Result<Metrics> {
+    let text = http_get(address, "/metrics")?;
+    let values = text.lines().filter_map(|line| line.rsplit_once(' '));
+    let own = |name: &str| name.strip_prefix("site_controller_").map(str::to_owned);
+    Ok(values.filter_map(|(name, value)| Some((own(name)?, value.parse().ok()?))).collect())
 }
 
 /// The whole response, with its head.

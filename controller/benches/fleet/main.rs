@@ -8,6 +8,8 @@ mod connected;
 mod daemon;
 mod discovery;
 mod downloads;
+mod loads;
+mod older_schema;
 mod operators;
 mod rollout;
 mod search;
@@ -43,7 +45,7 @@ struct Arguments {
     /// Sizes of the sites, which run side by side.
     #[arg(long, value_delimiter = ',', default_value = "500,2000")]
     hosts: Vec<usize>,
-    /// Controllers to compare, which each get a site of each size. They have to read the database of this build.
+    /// Controllers to compare, which each get a site of each size. An older one needs SQLite.
     #[arg(long, value_delimiter = ',', default_value = env!("CARGO_BIN_EXE_site-controller"))]
     program: Vec<PathBuf>,
     /// Measure only polls, reports and allocations, for which the sites take turns.
@@ -118,6 +120,11 @@ struct Arguments {
     /// Measure only the passes over hosts' sensors for so many minutes, with BMCs that take 0.2 s a request.
     #[arg(long, value_name = "MINUTES")]
     sensors: Option<u32>,
+    /// Measure only polls, quarantines and a tenant's list beside these loads, for twice `--seconds` each. Half of the
+    /// hosts have an instance.
+    #[arg(long, num_args = 0..=1, value_delimiter = ',', default_missing_value = "wide,rollout,tenants,pages,all")]
+    #[arg(conflicts_with_all = ["brief", "downloads", "connected", "rollout", "hosts_per_tenant", "tls", "postgres"])]
+    loads: Vec<loads::Load>,
     /// What cargo passes to every bench.
     #[arg(long, hide = true)]
     bench: bool,
@@ -127,7 +134,20 @@ impl Arguments {
     fn plan(&self, hosts: usize) -> Plan {
         let Self { per_vpc, set_up_here, .. } = *self;
         let findings = self.findings.max(if set_up_here { stored_facts::FINDINGS } else { 0 });
-        Plan { hosts, rented: self.connected || self.instances == Instances::Half, per_vpc, findings, set_up_here }
+        Plan {
+            hosts,
+            rented: self.connected || self.instances == Instances::Half,
+            per_vpc,
+            findings,
+            set_up_here,
+            has_customers: false,
+        }
+    }
+
+    /// Returns the empty column for the program with this index.
+    fn column(&self, hosts: usize, index: usize) -> Figures {
+        let suffix = if self.program.len() > 1 { format!(", program {}", index + 1) } else { String::new() };
+        Figures::new(format!("{hosts} hosts{suffix}"))
     }
 }
 
@@ -154,11 +174,13 @@ async fn main() -> Result<()> {
     if arguments.connected {
         return connected::measure(&arguments).await;
     }
+    if !arguments.loads.is_empty() {
+        return beside_loads(&arguments).await;
+    }
     let mut runs = Vec::new();
     for &hosts in &arguments.hosts {
         for (index, program) in arguments.program.iter().enumerate() {
-            let suffix = if arguments.program.len() > 1 { format!(", program {}", index + 1) } else { String::new() };
-            runs.push(set_up(&arguments, program, hosts, Figures::new(format!("{hosts} hosts{suffix}"))).await?);
+            runs.push(set_up(&arguments, program, hosts, arguments.column(hosts, index)).await?);
         }
     }
     // The DPUs of the first sites were silent while the others were set up.
@@ -176,6 +198,25 @@ async fn main() -> Result<()> {
     // The last, and largest, first: the DPUs of the others are silent meanwhile, and those recover sooner.
     for run in runs.into_iter().rev() {
         columns.insert(0, run.finish().await?);
+    }
+    println!("\n{}", table::render(&columns));
+    Ok(())
+}
+
+/// Measures one site after the other, because each needs all cores.
+async fn beside_loads(arguments: &Arguments) -> Result<()> {
+    let phases = loads::Phases {
+        loads: &arguments.loads,
+        least_time: Duration::from_secs_f64(2.0 * arguments.seconds),
+        every: Duration::from_secs_f64(arguments.every),
+    };
+    let mut columns = Vec::new();
+    for &hosts in &arguments.hosts {
+        for (index, program) in arguments.program.iter().enumerate() {
+            let mut figures = arguments.column(hosts, index);
+            Box::pin(loads::measure(program, arguments.plan(hosts), &phases, &mut figures)).await?;
+            columns.push(figures);
+        }
     }
     println!("\n{}", table::render(&columns));
     Ok(())

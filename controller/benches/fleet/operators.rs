@@ -1,6 +1,6 @@
 //! Operators as the controller sees them: they list the site, try rules on it, and change what many hosts share.
 
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use anyhow::{Result, ensure};
 use proto::{
@@ -108,6 +108,6 @@ pub(crate) async fn change_group(daemon: &Daemon) -> Result<[f64; 2]> {
     let (mut client, began) = (SiteClient::new(daemon.endpoint()?.connect().await?), Instant::now());
     client.put_security_group(group).await?;
     let answered = began.elapsed();
-    daemon.until_none(&["instance_renewals_due"]).await?;
+    daemon.until_none_every(&["instance_renewals_due"], Duration::from_millis(500)).await?;
     Ok([answered, began.elapsed()].map(|time| time.as_secs_f64()))
 }

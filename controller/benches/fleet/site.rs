@@ -12,10 +12,14 @@ use ipnet::Ipv4Subnets;
 use proto::{ConfigVersion, MachineId, forge};
 use sha2::{Digest as _, Sha256};
 
+use crate::older_schema::Schema;
+
 pub(crate) const DPUS: usize = 2;
 pub(crate) const TENANT: &str = "tenant";
 /// The security group of all VPCs.
 pub(crate) const GROUP: &str = "all";
+/// Tenants beside [`TENANT`]. Each has one VPC with its instances, and is without [`GROUP`].
+pub(crate) const CUSTOMERS: usize = 4;
 const RACK_SIZE: usize = 72;
 /// Hosts that are added in one transaction, with their instances.
 const BATCH_SIZE: usize = 1_000;
@@ -35,6 +39,8 @@ pub(crate) struct Plan {
     pub(crate) findings: usize,
     /// Whether hosts also have an inventory and a journal.
     pub(crate) set_up_here: bool,
+    /// Whether the first VPCs belong to the [`CUSTOMERS`].
+    pub(crate) has_customers: bool,
 }
 
 pub(crate) const NETWORK: &str = "network:
@@ -57,7 +63,11 @@ pub(crate) fn host_id(host: usize) -> MachineId {
     machine_id('h', host)
 }
 
-fn dpu_id(host: usize, index: usize) -> MachineId {
+pub(crate) fn customer_name(number: usize) -> String {
+    format!("customer-{number}")
+}
+
+pub(crate) fn dpu_id(host: usize, index: usize) -> MachineId {
     machine_id('d', host * DPUS + index)
 }
 
@@ -97,6 +107,7 @@ impl Plan {
     /// Adds VPCs for all hosts, and puts instances on rented ones, as their allocation does, while no controller runs.
     pub(crate) async fn add_vpcs(&self, database: &str) -> Result<Vec<FreeHost>> {
         let network = SiteFile::parse("site.yaml", NETWORK)?.network.context("no network")?;
+        let schema = Schema::of(database).await?;
         let store = Store::open(database).await?;
         add_group(&store).await?;
         let (rented, others): (Vec<usize>, Vec<usize>) = (1..=self.hosts).partition(|host| self.has_instance(*host));
@@ -104,6 +115,7 @@ impl Plan {
         // Room for the hosts, the gateway and both ends.
         let length = u8::try_from(31 - (self.per_vpc + 3).ilog2())?;
         let mut subnets = Ipv4Subnets::new("10.64.0.0".parse()?, "10.127.255.255".parse()?, length);
+        let mut customers = (0..if self.has_customers { CUSTOMERS } else { 0 }).map(customer_name);
         let mut free = Vec::new();
         for batch in vpcs.chunks((BATCH_SIZE / self.per_vpc).max(1)) {
             let mut tx = store.write().await?;
@@ -111,8 +123,11 @@ impl Plan {
                 let prefix = subnets.next().context("no prefix is left")?;
                 let (name, now) = (format!("vpc-{}", hosts.first().copied().unwrap_or_default()), Timestamp::now());
                 let etv = Virtualization::Etv;
-                let vpc = create_vpc(&mut tx, &network, &name, TENANT, etv, &[prefix.into()], now).await?;
-                tx.set_vpc_security_group(vpc.id, Some(GROUP)).await?;
+                let tenant = customers.next().unwrap_or_else(|| TENANT.to_owned());
+                let vpc = create_vpc(&mut tx, &network, &name, &tenant, etv, &[prefix.into()], now).await?;
+                if tenant == TENANT {
+                    tx.set_vpc_security_group(vpc.id, Some(GROUP)).await?;
+                }
                 let prefix = vpc.prefixes.first().context("a VPC without a prefix")?.id;
                 for &host in *hosts {
                     let id = host_id(host);
@@ -126,6 +141,9 @@ impl Plan {
             tx.commit().await?;
         }
         store.close().await;
+        if let Some(schema) = schema {
+            schema.restore(database).await?;
+        }
         Ok(free)
     }
 
@@ -192,12 +210,14 @@ async fn add_instance(
         device_instance: 0,
     };
     let vpcs = std::slice::from_ref(vpc);
+    let mut config = config_of(prefix);
+    config.tenant.get_or_insert_default().tenant_organization_id.clone_from(&vpc.tenant);
     let instance = Instance {
         id,
         host: host.clone(),
-        tenant: TENANT.into(),
+        tenant: vpc.tenant.clone(),
         instance_type_id: None,
-        config: config_of(prefix),
+        config,
         metadata: forge::Metadata::default(),
         config_version: ConfigVersion::first(now.micros()),
         desired_instance_version: ConfigVersion::first(now.micros()),

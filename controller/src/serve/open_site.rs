@@ -49,6 +49,7 @@ pub(super) async fn open(config: &Config) -> Result<OpenSite, ServeError> {
     if site_file.as_ref().is_none_or(|file| file.network.is_none()) {
         warn!("there is no site file with `network`: DPUs cannot be configured");
     }
+    store.start_usage_clock().await?;
     store.note_empty_start(config.new_site).await?;
     if store.notice_old_copy().await? {
         warn!(
@@ -76,6 +77,12 @@ pub(super) async fn open(config: &Config) -> Result<OpenSite, ServeError> {
     }
     if !store.read().await?.has_had_dpus().await? {
         warn!("the site knows no DPU at all: it configures none, and makes none isolate its host");
+    }
+    if store.is_new() || config.new_site {
+        Box::pin(app::retention::retain_by_default(&store)).await?;
+    }
+    if let Err(error) = store.keep_reserve() {
+        warn!(%error, "no room can be kept on the database's disk: a quarantine may fail when that is full");
     }
     Ok(OpenSite { site, lock, firmware })
 }

@@ -15,6 +15,7 @@ use crate::{
     infiniband::Infiniband,
     management_dhcp::DhcpManager,
     reconcile::Reconciler,
+    retention::RetentionDriver,
     rule_packs::{CanaryWatch, DecisionLog, DecisionWriter},
     sensors::{IdentityWatch, SensorWatch},
     site::Site,
@@ -70,6 +71,7 @@ impl<'a> SiteDrivers<'a> {
             Box::new(Memory(store.clone(), config.timing.report_times())),
             Box::new(Progress::new(store.clone())),
             Box::new(Renewals(store.clone(), site.dirty().clone())),
+            Box::new(RetentionDriver::new(store.clone(), site.operations().growth().clone())),
             Box::new(site.rollouts().clone()),
             Box::new(ClaimWatch::new(site.operations())),
         ];

@@ -306,8 +306,12 @@ impl Infiniband {
     async fn store_changed_hosts(&self, hosts: &[ExaminedHost]) -> Result<bool, StoreError> {
         let changed: Vec<&ExaminedHost> =
             hosts.iter().filter(|host| !host.is_unreadable && host.next != host.stored).collect();
+        // A quarantine reaches the fabric only after all of these commits.
+        let has_quarantine = changed.iter().any(|host| host.record.host.quarantine.is_some());
+        let reserve = if has_quarantine { store::Reserve::All } else { store::Reserve::Half };
         for batch in changed.chunks(HOSTS_PER_COMMIT) {
             let mut tx = ChangeContext::new(&self.store, None).with_dirty(&self.dirty).begin().await?;
+            tx.use_reserve(reserve);
             let mut has_skipped_host = false;
             for host in batch {
                 if are_ports_outdated(&mut tx, &host.record).await? {

@@ -169,7 +169,7 @@ pub(crate) async fn add_hosts_in<'a>(
         }
         counts.added += u32::try_from(batch.len()).unwrap_or(u32::MAX);
     }
-    tx.commit().await?;
+    tx.commit_if_changed().await?;
     Ok(counts)
 }
 

@@ -170,6 +170,9 @@ impl Rollouts {
         pace: Pace,
     ) -> Result<(), RolloutError> {
         let rollout = steerable(&mut locked.view)?;
+        if rollout.phase == Phase::Running && rollout.course.halt.is_none() && rollout.course.pace == pace {
+            return Ok(self.step(locked).await?);
+        }
         let mut tx = self.begin_change(author).await?;
         tx.describe(format!("continued rollout {} {}", rollout.target.number, pace.describe()));
         rollout.course.resume();

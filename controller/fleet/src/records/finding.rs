@@ -92,6 +92,10 @@ impl FindingId {
     pub const FIRMWARE_STANDING: Self = Self("catalogue.standing");
     /// The failed updates of a host that an operator has resumed after.
     pub const FIRMWARE_EXCUSED: Self = Self("catalogue.excused");
+    /// When the host's instance was allocated, in microseconds by the usage clock, if the instance says otherwise.
+    pub const USAGE_START: Self = Self("usage.start");
+    /// When its release was requested, in the same way.
+    pub const USAGE_END: Self = Self("usage.end");
     /// Somebody has opened a host's console or read its tenant's log.
     pub const CONSOLE_USED: Self = Self("console.used");
     /// A controller has a session for a host's console at its BMC, or has ended without closing it.

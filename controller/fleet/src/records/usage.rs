@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use types::Timestamp;
 
-use super::{Instance, Tenant};
+use super::{Finding, FindingId, Instance, Tenant};
 use crate::ids::InstanceId;
 
 /// An instance's time.
@@ -46,6 +46,17 @@ impl Usage {
             gpus,
             created_at: instance.created_at,
             released_at: instance.deletion_requested_at,
+        }
+    }
+
+    /// Returns that of an instance by the usage clock. The findings of its host have the times that differ.
+    #[must_use]
+    pub fn by_usage_clock(instance: &Instance, gpus: u32, findings: &[Finding]) -> Self {
+        let noted = |id| findings.iter().find(|finding| finding.is(id))?.value.as_u64().map(Timestamp::from_micros);
+        Self {
+            created_at: noted(FindingId::USAGE_START).unwrap_or(instance.created_at),
+            released_at: instance.deletion_requested_at.map(|at| noted(FindingId::USAGE_END).unwrap_or(at)),
+            ..Self::of(instance, gpus)
         }
     }
 

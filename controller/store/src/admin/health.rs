@@ -69,6 +69,7 @@ impl Store {
     async fn try_to_write(&self) -> Result<()> {
         let mut tx = self.write().await?;
         tx.put_site_note(TRIAL, &types::Timestamp::now().to_string()).await?;
-        tx.commit().await
+        tx.note_clock_reading().await?;
+        tx.commit_notes().await
     }
 }

@@ -14,6 +14,7 @@ mod open;
 mod progress;
 mod restored;
 mod scratch_copy;
+mod size;
 mod suspended_tokens;
 
 pub use backup::{back_up, note_restored, restore};

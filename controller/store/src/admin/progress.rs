@@ -40,7 +40,8 @@ impl Store {
         let Some(file) = self.progress_file() else { return Ok(()) };
         let mut tx = self.write().await?;
         let mark = tx.raise_progress(Timestamp::now().micros()).await?;
-        tx.commit().await?;
+        tx.note_clock_reading().await?;
+        tx.commit_notes().await?;
         write_private(&file, format!("{mark}\n").as_bytes()).map_err(|error| fault(&file, &error))
     }
 

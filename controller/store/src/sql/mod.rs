@@ -5,6 +5,7 @@ mod connections;
 mod counted;
 mod file;
 mod interference;
+mod log_reserve;
 mod lost_answers;
 mod migrator;
 mod placeholders;
@@ -17,6 +18,7 @@ pub(crate) use connections::{TIMEOUT, is_file_reusable, postgres_pool, set_up_sq
 pub use counted::DatabaseLoad;
 pub(crate) use file::{DatabaseFile, ENDINGS, keep_private, with_ending};
 pub use interference::{CommitFate, Interference};
+pub(crate) use log_reserve::{LogReserve, Space};
 pub(crate) use lost_answers::AnswerWatch;
 pub(crate) use migrator::MIGRATOR;
 pub(crate) use placeholders::{CHUNK, placeholders, rows};

@@ -1,5 +1,8 @@
 //! Who changed what, and why. A transaction on behalf of a person or a tenants' service records it with its changes, so
 //! that there is no change without its author. Calls of machines, and what the rules decide, have none.
+//!
+//! A tenant reads its own events. Of a change that somebody else makes to its things, it reads a *notice*: a row of its
+//! own, which has neither the author's name and reason, nor the id of the request.
 
 use std::collections::BTreeSet;
 
@@ -54,6 +57,14 @@ pub struct AuditFilter<'a> {
 /// Machines for whose hosts a change is recorded. A larger one would hold other writers up, and is recorded once.
 const MAX_MACHINES: usize = 3_000;
 
+/// The `host` of a notice. No host can have this name, and the statement for the operators' list repeats it.
+const NOTICE: &str = "(tenant)";
+/// The author of every notice.
+const NOTICE_AUTHOR: &str = "the site";
+
+/// What a row and its three index entries take beside the author, the description and the reason.
+const ROW_BYTES: usize = 300;
+
 static ADD: BatchStatement = BatchStatement {
     text: "INSERT INTO acts (id, at, host, author, what, reason, method, tenant) SELECT * FROM $rows",
     doing: "recording who changed something",
@@ -77,6 +88,26 @@ impl Tx {
         self.what = what.into();
     }
 
+    /// Tells a tenant of the change, unless that tenant makes it. The text must name no host and no other tenant. A second
+    /// text for a tenant is appended.
+    pub fn tell_tenant(&mut self, tenant: &str, what: impl AsRef<str>) {
+        if tenant.is_empty() || self.author().is_none_or(|author| author.tenant == tenant) {
+            return;
+        }
+        let notice = self.tenant_notices.entry(tenant.to_owned()).or_default();
+        if !notice.is_empty() {
+            notice.push_str("; ");
+        }
+        notice.push_str(what.as_ref());
+    }
+
+    /// Describes a change of a tenant's resource, in the same words for operators and for that tenant.
+    pub fn describe_for(&mut self, tenant: &str, what: impl Into<String>) {
+        let what = what.into();
+        self.tell_tenant(tenant, &what);
+        self.describe(what);
+    }
+
     /// Records the change if it has an author, and returns its description then.
     pub(crate) async fn record_audit_event(&mut self) -> Result<Option<String>> {
         let Some(author) = self.author.take() else { return Ok(None) };
@@ -91,6 +122,12 @@ impl Tx {
         if hosts.is_empty() {
             hosts.insert(String::new());
         }
+        if let Some(store) = self.store()
+            && !author.tenant.is_empty()
+        {
+            let bytes = hosts.len() * (ROW_BYTES + author.name.len() + what.len() + author.reason.len());
+            store.writing.audit_budgets.charge(&author.tenant, bytes, types::steady_now());
+        }
         let id = if author.request.is_empty() { Uuid::new_v4().to_string() } else { author.request };
         let at = micros(Timestamp::now());
         let row = |host| {
@@ -102,6 +139,10 @@ impl Tx {
             Ok([only]) => self.inner.write(only).await,
             Err(several) => self.inner.write_all(&several).await,
         }?;
+        for (tenant, notice) in std::mem::take(&mut self.tenant_notices) {
+            let row = ADD.row(&Uuid::new_v4().to_string()).int(at).text(NOTICE).text(NOTICE_AUTHOR).text(&notice);
+            self.inner.write(row.text("").text(&author.call).text(&tenant)).await?;
+        }
         Ok(Some(what))
     }
 
@@ -152,7 +193,7 @@ impl Tx {
         }
         // One statement for each index.
         let text = match (host, tenant) {
-            ("", "") => select!("$1 = '' AND $8 = ''"),
+            ("", "") => select!("$1 = '' AND $8 = '' AND host <> '(tenant)'"),
             ("", _) => select!("$1 = '' AND tenant = $8"),
             _ => select!("host = $1 AND ($8 = '' OR tenant = $8)"),
         };

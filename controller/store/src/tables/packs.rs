@@ -9,6 +9,9 @@ use crate::{
     writer::Tx,
 };
 
+/// What a pack has in place of its files once the retention has removed them.
+pub(super) const REMOVED_FILES: &str = "null";
+
 /// One file of a rule pack.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PackFile {
@@ -64,10 +67,11 @@ impl Tx {
         Ok(())
     }
 
-    /// A pack by its content hash.
+    /// A pack by its content hash, unless the retention has removed its files.
     pub async fn pack(&mut self, hash: &str) -> Result<Option<StoredPack>> {
-        let row = sqlx::query("SELECT * FROM rule_packs WHERE hash = $1")
+        let row = sqlx::query("SELECT * FROM rule_packs WHERE hash = $1 AND files <> $2")
             .bind(hash)
+            .bind(REMOVED_FILES)
             .fetch_optional(&mut *self.inner)
             .await
             .map_err(failed("reading a rule pack"))?;

@@ -1,6 +1,6 @@
-//! The usage of instances that are gone. Its rows are never deleted.
+//! The usage of instances that are gone. Its rows are never deleted, and their times are by the usage clock.
 
-use fleet::{Instance, InstanceId, Usage, hardware::HardwareSummary};
+use fleet::{FindingId, Instance, InstanceId, Usage, hardware::HardwareSummary};
 use types::Timestamp;
 
 use crate::{
@@ -13,7 +13,15 @@ impl Tx {
     /// Records the usage of an instance that is being removed.
     pub(super) async fn end_usage(&mut self, instance: &Instance, now: Timestamp) -> Result<()> {
         let host = self.cache.as_ref().and_then(|cache| cache.host(&instance.host));
-        let usage = Usage::of(instance, host.and_then(|host| HardwareSummary::gpus_of(&host)).unwrap_or_default());
+        let gpus = host.and_then(|host| HardwareSummary::gpus_of(&host)).unwrap_or_default();
+        let findings = self.findings(&instance.host).await?;
+        let usage = Usage::by_usage_clock(instance, gpus, &findings);
+        let now = self.clock_skew().to_usage(now);
+        for id in [FindingId::USAGE_START, FindingId::USAGE_END] {
+            if findings.iter().any(|finding| finding.is(id)) {
+                self.remove_finding(&instance.host, id).await?;
+            }
+        }
         sqlx::query(
             "INSERT INTO ended_instances (created_at, id, name, tenant, instance_type, gpus, released_at) \
              VALUES ($1, $2, $3, $4, $5, $6, $7) ON CONFLICT (created_at, id) DO NOTHING",

@@ -6,6 +6,7 @@ use fleet::{CacheWriter, HostRecord, SiteCache};
 use sqlx::AnyPool;
 
 use super::{
+    disk::Reserve,
     handle::{Backend, Replica, Store},
     in_use::Changes,
     touched::Touched,
@@ -78,7 +79,9 @@ impl Store {
             logins: Logins::new(),
             touched: Touched::default(),
             what: String::new(),
+            tenant_notices: Default::default(),
             author: None,
+            reserve: Reserve::Nothing,
             cache,
         }
     }

@@ -64,6 +64,12 @@ impl Touched {
         *self.machines.entry(machine).or_default() |= parts;
     }
 
+    pub(super) fn is_empty(&self) -> bool {
+        let has_records = !self.machines.is_empty() || !self.vpcs.is_empty() || !self.groups.is_empty();
+        let has_renewals = self.renewals || !self.renewed.is_empty();
+        !has_records && !has_renewals && self.rows.is_empty() && self.held.is_empty() && !self.forgotten
+    }
+
     /// What has changed of a host and its DPUs.
     pub(super) fn of(&self, record: &HostRecord) -> Parts {
         record.machines().filter_map(|machine| self.machines.get(machine).copied()).collect()

@@ -72,6 +72,12 @@ impl Tx {
         Some(vpcs.into_iter().cloned().collect())
     }
 
+    /// Returns true if it has written a login, or anything that is cached. Notes of the site are not.
+    #[must_use]
+    pub fn has_changed_records(&self) -> bool {
+        !self.touched.is_empty() || !self.logins.is_empty()
+    }
+
     /// Hosts and DPUs that this transaction has changed.
     pub fn changed_machines(&self) -> Vec<MachineId> {
         self.touched.machines.keys().cloned().collect()

@@ -1,6 +1,7 @@
 //! A transaction, as readers and writers hold it.
 
 use std::{
+    collections::BTreeMap,
     ops::{Deref, DerefMut},
     sync::Arc,
 };
@@ -14,6 +15,7 @@ use tokio::{
 use super::{
     author::Author,
     commit_group::{CommitGroup, Finished},
+    disk::Reserve,
     handle::Store,
     in_use::Changes,
     pause::Pause,
@@ -131,8 +133,26 @@ pub struct Tx {
     pub(crate) touched: Touched,
     /// Description of the change, for its record.
     pub(crate) what: String,
+    /// What the audit log of each affected tenant says of the change.
+    pub(crate) tenant_notices: BTreeMap<String, String>,
     /// On whose behalf it changes the site.
     pub(crate) author: Option<Box<Author>>,
     /// `None` for a reader, if the site was not needed in memory yet.
     pub(crate) cache: Option<Arc<CacheWriter>>,
+    pub(super) reserve: Reserve,
+}
+
+impl Tx {
+    /// Lets it commit on a full disk, with the room that is kept for that.
+    pub fn use_reserve(&mut self, reserve: Reserve) {
+        self.reserve = reserve;
+    }
+
+    /// Returns the store of a writer, and `None` for a reader.
+    pub(crate) fn store(&self) -> Option<&Store> {
+        match &self.inner {
+            TxConnection::Shared(guard) => Some(&guard.store),
+            TxConnection::Own(_) => None,
+        }
+    }
 }

@@ -10,6 +10,7 @@ use std::{
 
 use tokio::sync::watch;
 
+use super::{audit_budget::AuditBudgets, disk::Disk};
 use crate::{error::Result, sql::DatabaseFile};
 
 /// Results of writes to a database.
@@ -17,6 +18,9 @@ use crate::{error::Result, sql::DatabaseFile};
 pub struct Writing {
     file: Option<DatabaseFile>,
     failures: AtomicU64,
+    changes: AtomicU64,
+    pub(crate) disk: Disk,
+    pub(crate) audit_budgets: AuditBudgets,
     last: Mutex<Last>,
     pub(crate) work: watch::Sender<()>,
 }
@@ -32,6 +36,9 @@ impl Writing {
         Self {
             file,
             failures: AtomicU64::new(0),
+            changes: AtomicU64::new(0),
+            disk: Disk::default(),
+            audit_budgets: AuditBudgets::default(),
             last: Mutex::new(Last { worked: true, at: Instant::now() }),
             work: watch::Sender::new(()),
         }
@@ -75,6 +82,15 @@ impl Writing {
     /// Notifies those who wait for changes of work orders.
     pub(crate) fn work_changed(&self) {
         self.work.send_replace(());
+    }
+
+    pub(super) fn count_change(&self) {
+        self.changes.fetch_add(1, Ordering::Relaxed);
+    }
+
+    /// Returns how many writers have left a change of the site to be committed. The store's own notes do not count.
+    pub fn changes(&self) -> u64 {
+        self.changes.load(Ordering::Relaxed)
     }
 
     /// Number of failed writes since the start.

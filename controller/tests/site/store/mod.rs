@@ -3,6 +3,7 @@
 mod commit_group;
 mod failing_database;
 mod following;
+mod growth;
 mod late_deletion;
 mod logins;
 mod lost_database;

@@ -40,6 +40,16 @@ impl Database {
         Self { url: self.url.clone(), _dir: None }
     }
 
+    /// One that the test has placed itself.
+    pub(crate) fn at(url: String) -> Self {
+        Self { url, _dir: None }
+    }
+
+    /// Returns true if its file is removed when this value is dropped.
+    pub(crate) fn goes_with_value(&self) -> bool {
+        self._dir.is_some()
+    }
+
     pub(crate) fn sqlite() -> Self {
         let dir = testbed::test_dir();
         Self { url: format!("sqlite:{}", dir.path().join("site.db").display()), _dir: Some(dir) }

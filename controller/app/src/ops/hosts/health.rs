@@ -235,12 +235,22 @@ async fn drop_outdated(tx: Change<'_>, subject: &str, outdated: &AppliedReport) 
     tx.confirm().await
 }
 
+/// A report that says the same again only replaces its time, which needs no audit event.
+fn skip_audit_of_repeat(tx: &mut Tx, new: &AppliedReport, stored: &[AppliedReport]) {
+    let Some(former) = stored.iter().find(|former| former.report.source == new.report.source) else { return };
+    let renewed = types::HealthReport { observed_at: new.report.observed_at, ..former.report.clone() };
+    if former.mode == new.mode && renewed == new.report {
+        tx.set_author(None);
+    }
+}
+
 async fn put_on_machine(
     tx: &mut Tx,
     machine: &MachineId,
     new: &AppliedReport,
     stored: &[AppliedReport],
 ) -> Result<(), OpError> {
+    skip_audit_of_repeat(tx, new, stored);
     tx.describe(format!("health: {}", describe_insertion(new, stored)));
     Ok(tx.put_health_report(machine, new).await?)
 }
@@ -250,6 +260,7 @@ async fn put_on_rack(tx: &mut Tx, rack: &str, new: &AppliedReport, stored: &[App
     if tx.changed_machines().is_empty() {
         return Err(OpError::NotFound(format!("no host is in a rack `{rack}`")));
     }
+    skip_audit_of_repeat(tx, new, stored);
     tx.describe(format!("health of rack {rack}: {}", describe_insertion(new, stored)));
     Ok(())
 }

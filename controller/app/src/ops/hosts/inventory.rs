@@ -282,6 +282,7 @@ impl Operations {
             }
         }
         let former = host_labels(&host);
+        let stored_labels = host.operator_labels.clone();
         let kept = host.operator_labels.pairs().filter(|(key, _)| !request.remove.iter().any(|gone| gone == key));
         host.operator_labels = Labels::new(kept.chain(set.pairs())).map_err(|error| invalid("set", error))?;
         let labels = host_labels(&host);
@@ -291,8 +292,10 @@ impl Operations {
         };
         let keys = request.remove.iter().map(String::as_str).chain(set.pairs().map(|(key, _)| key));
         tx.describe(keys.map(change).collect::<Vec<_>>().join(", "));
-        tx.set_operator_labels(&host.id, &host.operator_labels).await?;
-        tx.commit().await?;
+        if host.operator_labels != stored_labels {
+            tx.set_operator_labels(&host.id, &host.operator_labels).await?;
+        }
+        tx.commit_if_changed().await?;
         Ok(host)
     }
 }

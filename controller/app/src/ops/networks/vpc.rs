@@ -167,6 +167,11 @@ impl Operations {
         let mut tx = self.begin(caller).await?;
         let one = &known_vpc(&mut tx, caller, &request.vpc).await?;
         let other = &named_peer(&mut tx, caller, one, request).await?;
+        // A tenant can repeat its request. Operators' scripts rely on the refusal.
+        let is_peered = one.peers.contains(&other.id);
+        if caller.tenant().is_some() && is_peered != request.end {
+            return tx.confirm().await;
+        }
         peer_vpcs(&mut tx, one, other, !request.end, Timestamp::now()).await?;
         // What separates tenants is never refused.
         if !request.end {

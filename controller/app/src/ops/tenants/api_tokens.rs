@@ -1,87 +1,159 @@
 //! Creates, lists, confirms and revokes API tokens.
+//!
+//! Where the site allows it, a tenant manages the tokens that are bound to it. Those that it creates are stored as
+//! `NAME@TENANT`. Each has a parent, so that whoever revokes a leaked token also revokes all that came of it.
 
 use std::time::Duration;
 
 use fleet::{ApiToken, TokenRole};
 use proto::site;
-use store::TokenSecret;
+use store::{TokenSecret, Tx};
 use types::Timestamp;
 
-use super::accounts::stored_tenant;
+use super::{accounts::stored_tenant, token_lineage};
 use crate::ops::{
     caller::{Caller, Permission, WorkScope},
     context::Operations,
     error::{OpError, invalid},
+    reason::Reason,
 };
 
-const DEFAULT_VALIDITY: Duration = Duration::from_secs(30 * 86_400);
-const MAX_VALIDITY: Duration = Duration::from_secs(365 * 86_400);
+const DAY_SECS: u64 = 86_400;
+const DEFAULT_DAYS: u64 = 30;
+const MAX_DAYS: u64 = 365;
 /// How long an expired token is listed at least, unless its name is used again.
 const LISTED_AFTER_EXPIRY: Duration = Duration::from_secs(30 * 86_400);
+/// Limit for the tokens that operators have created.
 const MAX_TOKENS: usize = 1_000;
+/// Limit for a tenant's expired tokens, which stay while a token that came of them is valid.
+const MAX_EXPIRED_OF_TENANT: usize = 200;
 const MAX_NAME_BYTES: usize = 63;
 const MAX_ACTIONS: usize = 100;
 
 impl Operations {
-    /// Creates a token, and returns it with its secret. One that is created with a token ends with that one at the
-    /// latest.
+    /// Creates a token, and returns it with its secret. One that is created with a token is revoked with that one.
     pub async fn create_api_token(
         &self,
         caller: &Caller,
         request: site::CreateApiTokenRequest,
     ) -> Result<(ApiToken, TokenSecret), OpError> {
-        caller.require(Permission::Operate)?;
+        self.require_for_tokens(caller, Permission::Operate)?;
+        let secret = TokenSecret::random();
+        let token = self.requested_token(caller, request, &secret)?;
+        let mut tx = match caller.tenant() {
+            Some(_) => self.begin(caller).await?,
+            None => self.begin_even_if_paused(caller).await?,
+        };
+        if let Some(tenant) = &token.tenant {
+            stored_tenant(&mut tx, tenant).await?;
+        }
+        let kept = make_way_for(&mut tx, &token).await?;
+        // It may have been revoked since this call was admitted.
+        if caller.token().is_some_and(|parent| kept.iter().all(|stored| stored.hash != parent.hash)) {
+            return Err(OpError::PermissionDenied("the token of this call was revoked".to_owned()));
+        }
+        self.check_token_count(&kept, &token)?;
+        tx.add_api_token(&token).await?;
+        let role = token.role;
+        let role = token.tenant.as_ref().map_or_else(|| role.to_string(), |tenant| format!("{role} for {tenant}"));
+        let what = format!("created API token {} with the role {role}, valid until {}", token.name, token.expires_at);
+        tx.describe_for(token.tenant.as_deref().unwrap_or_default(), what);
+        tx.commit().await?;
+        Ok((shown(caller, token), secret))
+    }
+
+    /// Checks a request, and returns the token that it asks for.
+    fn requested_token(
+        &self,
+        caller: &Caller,
+        request: site::CreateApiTokenRequest,
+        secret: &TokenSecret,
+    ) -> Result<ApiToken, OpError> {
         check_token_name(&request.name)?;
         let role: TokenRole = request.role.parse().map_err(|error: String| invalid("role", error))?;
+        caller.leave_to_operators("role", role != TokenRole::Tenant, "another role than `tenant`")?;
         check_actions(role, &request.actions)?;
-        let tenant = Some(request.tenant).filter(|tenant| !tenant.is_empty());
+        let tenant = caller.tenant_for("tenant", &request.tenant)?.map(|tenant| tenant.to_string());
         if tenant.is_some() && role != TokenRole::Tenant {
             return Err(invalid("tenant", "is only for the role `tenant`"));
         }
-        let (now, secret, parent) = (Timestamp::now(), TokenSecret::random(), caller.token());
-        let token = ApiToken {
-            name: request.name,
+        if request.renewable && tenant.is_none() {
+            return Err(invalid("renewable", "is only for a token that is bound to a tenant"));
+        }
+        let parent = caller.token();
+        let latest_end = parent.filter(|parent| !parent.is_renewable()).map(|parent| parent.expires_at);
+        let mut actions = request.actions;
+        let mut max_days = MAX_DAYS;
+        if caller.tenant().is_some() {
+            actions = vec![granted_action(parent, request.renewable)?.to_owned()];
+            max_days = max_days.min(self.settings.max_tenant_token_days);
+        }
+        let now = Timestamp::now();
+        Ok(ApiToken {
+            name: caller.name_to_store(&request.name)?,
             hash: secret.hash(),
             role,
-            actions: request.actions,
+            actions,
             tenant,
             created_by: caller.name(),
             parent: parent.map(|parent| parent.hash.clone()),
             created_at: now,
-            expires_at: expiry(request.valid_seconds, parent.map(|parent| parent.expires_at), now)?,
+            expires_at: expiry(request.valid_seconds, max_days, latest_end, now)?,
             last_used_at: None,
-        };
-        let mut tx = self.begin_even_if_paused(caller).await?;
-        if let Some(tenant) = &token.tenant {
-            stored_tenant(&mut tx, tenant).await?;
-        }
-        let (outdated, kept): (Vec<_>, Vec<_>) = tx.api_tokens().await?.into_iter().partition(|stored| {
-            stored.has_expired(if stored.name == token.name { now } else { now.before(LISTED_AFTER_EXPIRY) })
-        });
-        // It may have been revoked since this call was admitted.
-        if parent.is_some_and(|parent| kept.iter().all(|stored| stored.hash != parent.hash)) {
-            return Err(OpError::PermissionDenied("the token of this call was revoked".to_owned()));
-        }
-        if kept.iter().any(|stored| stored.name == token.name) {
-            return Err(OpError::AlreadyExists(format!("there is a token `{}` already", token.name)));
-        }
-        if kept.len() >= MAX_TOKENS {
-            return Err(OpError::Exhausted(format!("the site has {MAX_TOKENS} tokens: revoke some")));
-        }
-        for stored in &outdated {
-            tx.delete_api_token(stored).await?;
-        }
-        tx.add_api_token(&token).await?;
-        let role = token.tenant.as_ref().map_or_else(|| role.to_string(), |tenant| format!("{role} for {tenant}"));
-        tx.describe(format!("created API token {} with the role {role}, valid until {}", token.name, token.expires_at));
-        tx.commit().await?;
-        Ok((token, secret))
+        })
     }
 
-    /// All tokens by name.
+    /// Refuses one token too many. Tenants' own tokens do not count against the operators' limit.
+    fn check_token_count(&self, stored: &[ApiToken], new: &ApiToken) -> Result<(), OpError> {
+        if !new.is_created_by_tenant() {
+            if stored.iter().filter(|token| !token.is_created_by_tenant()).count() >= MAX_TOKENS {
+                return Err(OpError::Exhausted(format!("the site has {MAX_TOKENS} tokens: revoke some")));
+            }
+            return Ok(());
+        }
+        let own: Vec<&ApiToken> = stored.iter().filter(|token| token.tenant == new.tenant).collect();
+        let expired = own.iter().filter(|token| token.has_expired(new.created_at)).count();
+        let max = self.settings.max_tenant_tokens;
+        if own.len() - expired >= max {
+            return Err(OpError::Exhausted(format!("the tenant may have {max} valid tokens: revoke one first")));
+        }
+        if expired >= MAX_EXPIRED_OF_TENANT {
+            let why = format!(
+                "the tenant's tokens come of {expired} expired ones: get one from an operator, and revoke those"
+            );
+            return Err(OpError::Exhausted(why));
+        }
+        Ok(())
+    }
+
+    fn tenants_manage_tokens(&self) -> bool {
+        self.settings.max_tenant_tokens > 0
+    }
+
+    /// Admits a tenant if the site lets tenants manage their tokens, and any other caller if it has the permission.
+    fn require_for_tokens(&self, caller: &Caller, of_others: Permission) -> Result<(), OpError> {
+        if caller.tenant().is_none() {
+            return caller.require(of_others);
+        }
+        if !self.tenants_manage_tokens() {
+            return Err(OpError::PermissionDenied(
+                "only operators manage tokens at this site (`tenants.max_tokens`)".to_owned(),
+            ));
+        }
+        caller.require(Permission::ManageBelongings)
+    }
+
+    /// Returns the tokens that the caller sees, by name.
     pub async fn api_tokens(&self, caller: &Caller) -> Result<Vec<ApiToken>, OpError> {
-        caller.require(Permission::Read)?;
-        Ok(self.store.cached().await?.api_tokens.all())
+        self.require_for_tokens(caller, Permission::Read)?;
+        let all = self.store.cached().await?.api_tokens.all();
+        Ok(all.into_iter().filter(|token| is_seen(caller, token)).map(|token| shown(caller, token)).collect())
+    }
+
+    /// Returns true if a token's tenant can create tokens with it that expire after it.
+    #[must_use]
+    pub fn is_token_renewable(&self, token: &ApiToken) -> bool {
+        self.tenants_manage_tokens() && token.is_renewable()
     }
 
     /// True if a token is from an older copy of the database, and no operator has confirmed it.
@@ -107,11 +179,16 @@ impl Operations {
             return Err(OpError::NotFound("one of the names is no token's; see `sitectl token list`".to_owned()));
         }
         tokens.retain(|token| self.is_token_suspended(token) && (request.all || request.names.contains(&token.name)));
+        if request.all {
+            // An operator cannot know which of these their tenants have revoked since the copy was made.
+            tokens.retain(|token| !token.is_created_by_tenant() && !self.is_token_renewable(token));
+        }
         if tokens.is_empty() {
             return Ok(Vec::new());
         }
         for token in &tokens {
             tx.confirm_api_token(token).await?;
+            tx.tell_tenant(token.tenant.as_deref().unwrap_or_default(), format!("confirmed API token {}", token.name));
         }
         let names = Vec::from_iter(tokens.iter().map(|token| token.name.clone()));
         tx.describe(format!("confirmed API token {}", names.join(", ")));
@@ -124,22 +201,80 @@ impl Operations {
 
     /// Revokes a token, and all that were created with it or with those. Returns their names, its own first.
     pub async fn revoke_api_token(&self, caller: &Caller, name: &str) -> Result<Vec<String>, OpError> {
-        caller.require(Permission::Operate)?;
+        self.require_for_tokens(caller, Permission::Operate)?;
         // No error repeats the text: it could be a secret.
         let missing = || OpError::NotFound("there is no token with this name; see `sitectl token list`".to_owned());
-        let mut tx = self.begin_even_if_paused(caller).await?;
-        let stored = tx.api_tokens().await?;
-        let mut pending = vec![stored.iter().find(|token| token.name == name).ok_or_else(missing)?];
+        let mut tx = self.begin_urgent(caller, store::Reserve::Half).await?;
+        let mut stored = tx.api_tokens().await?;
+        stored.retain(|token| is_seen(caller, token));
+        let named =
+            caller.candidate_names(name).iter().find_map(|name| stored.iter().find(|token| token.name == *name));
         let mut names = Vec::new();
-        while let Some(token) = pending.pop() {
-            pending.extend(stored.iter().filter(|child| child.parent.as_ref() == Some(&token.hash)));
+        for token in token_lineage::with_descendants(&stored, named.ok_or_else(missing)?) {
             tx.delete_api_token(token).await?;
-            names.push(token.name.clone());
+            tx.tell_tenant(token.tenant.as_deref().unwrap_or_default(), format!("revoked API token {}", token.name));
+            names.push(token.name.as_str());
         }
         tx.describe(format!("revoked API token {}", names.join(", ")));
         tx.commit().await?;
-        Ok(names)
+        Ok(names.into_iter().map(|name| caller.shown(name).to_owned()).collect())
     }
+}
+
+fn is_seen(caller: &Caller, token: &ApiToken) -> bool {
+    caller.tenant().is_none() || caller.tenant() == token.tenant.as_deref()
+}
+
+/// Returns a token with the names that the caller knows. A tenant is told no operator's name.
+fn shown(caller: &Caller, token: ApiToken) -> ApiToken {
+    if caller.tenant().is_none() {
+        return token;
+    }
+    let created_by = if token.is_created_by_tenant() { caller.shown(&token.created_by) } else { "the site" };
+    ApiToken { name: token.own_name().to_owned(), created_by: created_by.to_owned(), ..token }
+}
+
+/// Returns what a tenant's new token may do with tokens, which is never more than its parent may.
+fn granted_action(parent: Option<&ApiToken>, is_renewable: bool) -> Result<&'static str, OpError> {
+    let denied = |why: &str| Err(OpError::PermissionDenied(why.to_owned()));
+    match parent {
+        // The new token would outlive the revocation of a certificate or of a person's account.
+        None => denied("a tenant creates a token only with another API token: an operator creates the first"),
+        Some(_) if !is_renewable => Ok(ApiToken::MAY_DELEGATE),
+        Some(parent) if parent.is_renewable() => Ok(ApiToken::MAY_RENEW),
+        Some(_) => denied("renewable: the token of this call is not renewable itself"),
+    }
+}
+
+/// Frees the name of a new token or refuses it, deletes the tokens that are outdated, and returns the others.
+async fn make_way_for(tx: &mut Tx, new: &ApiToken) -> Result<Vec<ApiToken>, OpError> {
+    let now = new.created_at;
+    let all = tx.api_tokens().await?;
+    let needed = token_lineage::needed(&all, now);
+    let mut kept = Vec::new();
+    for mut stored in all {
+        let is_of_same_tenant = stored.tenant == new.tenant;
+        let is_namesake = stored.name == new.name || (is_of_same_tenant && stored.own_name() == new.own_name());
+        let is_outdated = is_namesake
+            || (is_of_same_tenant && stored.is_created_by_tenant())
+            || stored.has_expired(now.before(LISTED_AFTER_EXPIRY));
+        if is_outdated && !needed.contains(&stored.hash) {
+            tx.delete_api_token(&stored).await?;
+            continue;
+        }
+        if is_namesake {
+            // If a tenant could reuse the name, revoking a leaked token by that name would miss its descendants.
+            if !stored.has_expired(now) || new.is_created_by_tenant() {
+                return Err(OpError::AlreadyExists(format!("there is a token `{}` already", stored.name))
+                    .because(Reason::NameTaken));
+            }
+            tx.delete_api_token(&stored).await?;
+            stored.name = format!("{}~{:.8}", stored.own_name(), stored.hash);
+            tx.add_api_token(&stored).await?;
+        }
+        kept.push(stored);
+    }
+    Ok(kept)
 }
 
 fn check_token_name(name: &str) -> Result<(), OpError> {
@@ -167,11 +302,12 @@ fn check_actions(role: TokenRole, actions: &[String]) -> Result<(), OpError> {
     }
 }
 
-/// When a new token expires. `limit` is the expiry of the token that it is created with.
-fn expiry(valid_seconds: u64, limit: Option<Timestamp>, now: Timestamp) -> Result<Timestamp, OpError> {
-    let valid = if valid_seconds == 0 { DEFAULT_VALIDITY } else { Duration::from_secs(valid_seconds) };
-    if valid > MAX_VALIDITY {
-        return Err(invalid("valid_seconds", "a token is valid for up to 365 days"));
+/// When a new token expires. `limit` is the expiry of the token that it is created with, unless that is renewable.
+fn expiry(valid_seconds: u64, max_days: u64, limit: Option<Timestamp>, now: Timestamp) -> Result<Timestamp, OpError> {
+    let seconds = if valid_seconds == 0 { DEFAULT_DAYS.min(max_days) * DAY_SECS } else { valid_seconds };
+    let valid = Duration::from_secs(seconds);
+    if seconds > max_days * DAY_SECS {
+        return Err(invalid("valid_seconds", format!("a token is valid for up to {max_days} days")));
     }
     match limit.filter(|limit| *limit < now.after(valid)) {
         None => Ok(now.after(valid)),
@@ -187,6 +323,45 @@ fn expiry(valid_seconds: u64, limit: Option<Timestamp>, now: Timestamp) -> Resul
 mod tests {
     use super::*;
 
+    /// Returns a token that acme has created on day 100. Its hash is its name.
+    fn of_acme(name: &str, parent: &str, last_day: u64) -> ApiToken {
+        let day = |days: u64| Timestamp::from_micros(days * DAY_SECS * 1_000_000);
+        ApiToken {
+            name: format!("{name}@acme"),
+            hash: name.to_owned(),
+            role: TokenRole::Tenant,
+            actions: vec![ApiToken::MAY_RENEW.to_owned()],
+            tenant: Some("acme".to_owned()),
+            created_by: String::new(),
+            parent: Some(parent.to_owned()),
+            created_at: day(100),
+            expires_at: day(last_day),
+            last_used_at: None,
+        }
+    }
+
+    #[tokio::test]
+    async fn neither_age_nor_a_reused_name_separates_a_token_from_its_ancestors() {
+        let store = store::Store::open("sqlite::memory:").await.unwrap();
+        let mut tx = store.write().await.unwrap();
+        tx.ensure_tenant("acme", Timestamp::now()).await.unwrap();
+        let leaked = of_acme("leaked", "", 1);
+        for token in
+            [&leaked, &of_acme("link", "leaked", 2), &of_acme("last", "link", 120), &of_acme("idle", "leaked", 99)]
+        {
+            tx.add_api_token(token).await.unwrap();
+        }
+        let by_tenant = of_acme("link", "last", 130);
+        assert!(make_way_for(&mut tx, &by_tenant).await.unwrap_err().is_because(Reason::NameTaken));
+        let by_operator = ApiToken { actions: Vec::new(), ..by_tenant };
+        make_way_for(&mut tx, &by_operator).await.unwrap();
+
+        let stored = tx.api_tokens().await.unwrap();
+        let names =
+            Vec::from_iter(token_lineage::with_descendants(&stored, &leaked).into_iter().map(ApiToken::own_name));
+        assert_eq!(names, ["leaked", "link~link", "last"]);
+    }
+
     #[test]
     fn a_token_has_a_default_and_a_maximum_validity_and_does_not_outlive_its_parent() {
         const DAY: u64 = 86_400;
@@ -201,7 +376,7 @@ mod tests {
             (4 * DAY, Some(5), Some(5)),
             (4 * DAY + 1, Some(5), None),
         ] {
-            assert_eq!(expiry(seconds, limit.map(day), day(1)).ok(), end.map(day), "{seconds} {limit:?}");
+            assert_eq!(expiry(seconds, MAX_DAYS, limit.map(day), day(1)).ok(), end.map(day), "{seconds} {limit:?}");
         }
     }
 }

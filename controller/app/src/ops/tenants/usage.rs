@@ -1,6 +1,6 @@
 //! Lists for how long tenants have had hosts.
 
-use fleet::{InstanceId, Usage, hardware::HardwareSummary};
+use fleet::{ClockReading, HostRecord, InstanceId, Usage, hardware::HardwareSummary};
 use proto::tenants::{ListUsageRequest, UsageRecord, UsageRecords};
 use types::Timestamp;
 
@@ -31,30 +31,36 @@ impl Operations {
         if to.is_some_and(|to| to <= from) {
             return Err(invalid_field("to", "is not after `from`"));
         }
-        let (site, to) = (self.store.cached().await?, to.map_or(now, |to| to.min(now)));
+        let site = self.store.cached().await?;
+        // From here on, all times are by the usage clock.
+        let clock = self.store.read_usage_clock().unwrap_or_default();
+        let now = clock.skew().to_usage(now);
+        let from = clock.usage_at(from);
+        let to = to.map_or(now, |to| clock.usage_at(to).min(now));
         let page = Page::new("usage", &request.page_token, PAGE.of(request.page_size));
         let mut after: Option<(Timestamp, InstanceId)> = page.after().map_err(|_| page_token_error())?;
         if let Some(own) = caller.tenant() {
             // A deleted tenant can have had its name.
-            let since = site.tenants.get(own).pop().map_or(now, |tenant| tenant.created_at);
+            let since = match site.tenants.get(own).pop() {
+                Some(tenant) => self.store.read().await?.tenant_start(&tenant).await?,
+                None => now,
+            };
             after = after.max(Some((since.before(std::time::Duration::from_micros(1)), InstanceId::at(since))));
         }
         // Memory first: an instance that ends meanwhile is then found twice, instead of not at all.
         let hosts = rented_hosts(&site, caller, &filter);
-        let mut present = Vec::from_iter(hosts.iter().filter_map(|host| Some((host, host.instance.as_ref()?))));
+        let mut present = Vec::from_iter(hosts.iter().filter_map(|host| Some((host, usage_without_gpus(host)?))));
         present.retain(|(_, one)| {
-            Some((one.created_at, one.id)) > after
-                && one.created_at < to
-                && one.deletion_requested_at.unwrap_or(to) > from
+            Some((one.created_at, one.id)) > after && one.created_at < to && one.released_at.unwrap_or(to) > from
         });
         present.sort_unstable_by_key(|(_, one)| (one.created_at, one.id));
-        let present = present.into_iter().take(page.rows() as usize);
-        let present = Vec::from_iter(
-            present.map(|(host, one)| Usage::of(one, HardwareSummary::gpus_of(host).unwrap_or_default())),
-        );
+        present.truncate(page.rows() as usize);
         let mut all =
             self.store.read_for_list().await?.ended_usage(filter.as_query(), (from, to), after, page.rows()).await?;
-        all.extend(present);
+        for (host, mut usage) in present {
+            usage.gpus = HardwareSummary::gpus_of(host).unwrap_or_default();
+            all.push(usage);
+        }
         // A deleted tenant keeps its usage.
         if all.is_empty()
             && let TenantFilter::Only(tenant) = &filter
@@ -64,8 +70,14 @@ impl Operations {
         all.sort_by_key(|one| (one.created_at, one.id));
         all.dedup_by_key(|one| (one.created_at, one.id));
         let next_page_token = page.end(&mut all, |last| (last.created_at, last.id));
-        Ok(UsageRecords { records: all.into_iter().map(|one| view(one, from, to)).collect(), next_page_token })
+        Ok(UsageRecords { records: all.into_iter().map(|one| view(one, from, to, &clock)).collect(), next_page_token })
     }
+}
+
+/// Counting GPUs takes longer, so that is left to the instances of one page.
+fn usage_without_gpus(host: &HostRecord) -> Option<Usage> {
+    let findings = host.findings.get(&host.host.id).map_or(&[][..], |findings| findings);
+    Some(Usage::by_usage_clock(host.instance.as_ref()?, 0, findings))
 }
 
 fn time(field: &str, text: &str) -> Result<Option<Timestamp>, DetailedError> {
@@ -80,7 +92,7 @@ fn time(field: &str, text: &str) -> Result<Option<Timestamp>, DetailedError> {
     Ok(Some(time.into()))
 }
 
-fn view(usage: Usage, from: Timestamp, to: Timestamp) -> UsageRecord {
+fn view(usage: Usage, from: Timestamp, to: Timestamp, clock: &ClockReading) -> UsageRecord {
     UsageRecord {
         seconds: usage.between(from, to).as_secs(),
         instance_id: usage.id.to_string(),
@@ -88,7 +100,7 @@ fn view(usage: Usage, from: Timestamp, to: Timestamp) -> UsageRecord {
         tenant: usage.tenant,
         r#type: usage.instance_type,
         gpus: usage.gpus,
-        created_at: usage.created_at.to_string(),
-        released_at: usage.released_at.map(|at| at.to_string()).unwrap_or_default(),
+        created_at: clock.wall_at(usage.created_at).to_string(),
+        released_at: usage.released_at.map(|at| clock.wall_at(at).to_string()).unwrap_or_default(),
     }
 }
