@@ -77,6 +77,10 @@ fn main() -> Result<(), Box<dyn Error>> {
         .field_attribute("site.HostSummary.purposes", "#[serde(skip_serializing_if = \"Vec::is_empty\")]")
         .field_attribute("site.Wipe.boot", "#[serde(skip_serializing_if = \"String::is_empty\")]")
         .field_attribute("site.Wipe.tpm", "#[serde(skip_serializing_if = \"String::is_empty\")]")
+        .field_attribute(
+            "forge.FlatInterfaceConfig.public_addresses",
+            "#[serde(skip_serializing_if = \"Vec::is_empty\")]",
+        )
         .field_attribute("unknown_fields", "#[serde(skip)]")
         .field_attribute("site.WorkArgument.value", "#[serde(flatten)]")
         .field_attribute("site.WorkReport.report", "#[serde(flatten)]")

@@ -6,6 +6,7 @@ hosts: 4
 # Changes to the networks of controller/site.example.yaml.
 network:
   deny_prefixes: [203.0.113.0/24]
+  public_pools: {internet: [198.18.0.7/32]}
   policy_overrides: [{direction: egress, action: deny, protocol: tcp, destination_ports: 25}]
   # Without it, nothing outside has a route back to a routed VPC.
   fnn: {routing_profile: {leak_tenant_host_routes_to_underlay: true}}
@@ -36,6 +37,11 @@ groups:
     rules:
     - {direction: egress, action: permit, protocol: udp, destination_ports: 53}
     - {direction: ingress, action: permit, protocol: udp, destination_ports: 53}
+  front:
+    stateful_egress: true
+    rules:
+    - {direction: ingress, action: permit, protocol: tcp, destination_ports: 443}
+    - {direction: egress, action: permit, protocol: any}
   no-egress:
     rules:
     - {direction: ingress, action: permit, protocol: tcp, destination_ports: 22}
@@ -56,8 +62,8 @@ steps:
   - vpc create red --tenant rival --virtualization $KIND --prefix 10.20.2.0/24 --prefix fd00:20:2::/64
   - vpc create green --tenant acme --virtualization $KIND --prefix 10.20.3.0/24
   - vpc create grey --tenant acme --virtualization $KIND --prefix 10.20.4.0/24
-  - instance create --allow-unhealthy --host h1 --interface prefix=10.20.1.0/24,ip=10.20.1.11,ipv6=fd00:20:1::11
-  - instance create --allow-unhealthy --host h2 --interface prefix=10.20.1.0/24,ip=10.20.1.13,ipv6=fd00:20:1::13
+  - instance create --allow-unhealthy --host h1 --name one --interface prefix=10.20.1.0/24,ip=10.20.1.11,ipv6=fd00:20:1::11
+  - instance create --allow-unhealthy --host h2 --name two --interface prefix=10.20.1.0/24,ip=10.20.1.13,ipv6=fd00:20:1::13
     --interface dpu=1,prefix=10.20.3.0/24,ip=10.20.3.13
   - instance create --allow-unhealthy --host h3 --interface prefix=10.20.2.0/24,ip=10.20.2.11,ipv6=fd00:20:2::11
   states: {h1: Assigned/Ready, h2: Assigned/Ready, h3: Assigned/Ready}
@@ -195,6 +201,54 @@ steps:
   blocked:
   - {from: h1, to: outside, send: udp/53, source: 172.16.0.1, why: blue may not}
   - {from: h3, to: h1, send: udp/5000, source: 10.20.1.13, why: the walls stay}
+
+# addresses.yaml has these three steps for bridged VPCs.
+- name: public
+  title: blue gets a group that lets TCP port 443 in, and h1 a public address; h2 configures it too
+  only: routed
+  sitectl:
+  - tenant update acme --public-addresses 1
+  - security-group put front --tenant acme --file $GROUPS/front.yaml
+  - security-group attach front --vpc blue
+  - public-address create front --tenant acme
+  - public-address attach front one --tenant acme
+  public: {h1: 198.18.0.7, h2: 198.18.0.7}
+  arrives:
+  - {from: outside, to: h1, at: 198.18.0.7, public: true, send: connect/443, why: its public address}
+  - {from: h3, to: h1, at: 198.18.0.7, public: true, send: tcp/443, why: as for any client}
+  - {from: h1, to: outside, source: 198.18.0.7, public: true, send: udp/53, why: its public address}
+  blocked:
+  - {from: outside, to: h1, at: 198.18.0.7, public: true, send: tcp/22, why: no rule of the group}
+  - {from: outside, to: h2, at: 198.18.0.7, public: true, send: tcp/443, why: another server's}
+  - {from: h3, to: h1, at: 198.18.0.7, public: true, send: tcp/22, why: as for any client}
+  - {from: h3, to: h1, send: tcp/443, why: the private address stays closed}
+  - {from: h1, to: h3, source: 198.18.0.7, public: true, send: udp/53, why: the walls stay}
+  - {from: h2, to: outside, source: 198.18.0.7, public: true, send: udp/53, why: another server's}
+  - {from: h3, to: outside, source: 198.18.0.7, public: true, send: udp/53, why: even without a source check}
+
+- name: public-moved
+  title: the address moves to h2
+  only: routed
+  sitectl:
+  - public-address attach front two --tenant acme
+  arrives:
+  - {from: outside, to: h2, at: 198.18.0.7, public: true, send: connect/443, why: it has moved}
+  - {from: h2, to: outside, source: 198.18.0.7, public: true, send: udp/53, why: it has moved}
+  blocked:
+  - {from: outside, to: h1, at: 198.18.0.7, public: true, send: tcp/443, why: it has moved}
+  - {from: outside, to: h2, at: 198.18.0.7, public: true, send: tcp/22, why: no rule of the group}
+  - {from: h1, to: outside, source: 198.18.0.7, public: true, send: udp/53, why: it has moved}
+
+- name: public-detached
+  title: the address is detached
+  only: routed
+  sitectl:
+  - public-address detach front --tenant acme
+  arrives:
+  - {from: outside, to: h2, send: tcp/443, why: its private address}
+  blocked:
+  - {from: outside, to: h2, at: 198.18.0.7, public: true, send: tcp/443, why: detached}
+  - {from: h2, to: outside, source: 198.18.0.7, public: true, send: udp/53, why: detached}
 
 - name: peering
   title: blue and red are peered; blue's group permits only UDP port 53

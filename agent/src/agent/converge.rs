@@ -20,6 +20,9 @@ use crate::{
 
 /// Longest time from an apply to the marker's time.
 const LONGEST_CHANGE: Duration = Duration::from_secs(600);
+/// Public addresses have to move within seconds, and their routes touch no session or interface. So their trial is this
+/// short, and they do not have to settle.
+const STEADY_FOR_PUBLIC_ADDRESSES: Duration = Duration::from_secs(1);
 /// The times of files lag behind the clock.
 const FILE_TIME_LAG: Duration = Duration::from_millis(20);
 
@@ -166,7 +169,9 @@ impl Agent {
             true => Baseline::take(settings, is_controller_reachable).await,
             false => Baseline::default(),
         };
-        let prove = async |time| prove(site, settings, &baseline, time).await;
+        let is_small = before.differs_only_in_public_addresses(target);
+        let steady = if is_small { settings.hbn.steady.min(STEADY_FOR_PUBLIC_ADDRESSES) } else { settings.hbn.steady };
+        let prove = async |time| prove(site, settings, &baseline, steady, time).await;
         let done = apply(plan, target, &before, settings, prove).await;
         let done =
             done.inspect_err(|fault| self.dpu.failed(fault.former_runs, self.desired.redacted(&fault.reason)))?;
@@ -178,7 +183,7 @@ impl Agent {
         };
         applied.into_iter().for_each(|at| drop_stale_startup(&self.settings.hbn, at));
         self.drift.compared(done.changed && !plan.replaces_nvue());
-        self.dpu.applied(done.marker, done.changed, &target.files.expected, done.runs_since);
+        self.dpu.applied(done.marker, done.changed && !is_small, &target.files.expected, done.runs_since);
         if self.drift.is_on() && plan.verifies_nvue() {
             self.drift.verified(applied_revision(&self.settings.hbn).await.ok());
         }

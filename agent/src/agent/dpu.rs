@@ -243,6 +243,7 @@ mod tests {
             expected: None,
             duties: crate::render::Duties::default(),
             underlay: None,
+            private_nvue: None,
             given_up: Default::default(),
             since: "2031-01-01T00:00:00Z".into(),
         }

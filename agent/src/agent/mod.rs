@@ -369,6 +369,7 @@ impl Agent {
         if !self.site.takes_reports() {
             return;
         }
+        let public_routing = self.desired.public_routing();
         let runs = self.dpu.verified_versions();
         let ports = match runs {
             Some(_) => HostPorts::observe(&self.settings).await,
@@ -389,6 +390,9 @@ impl Agent {
                 templates_sha256: self.running_templates.clone(),
                 takes_templates: self.desired.takes_templates(),
                 takes_nameservers: self.settings.dhcp.nameservers.is_empty(),
+                takes_vpc_nameservers: true,
+                routes_public_bridged: public_routing.bridged,
+                routes_public_routed: public_routing.routed,
                 takes_ntp_servers: self.settings.dhcp.ntp_servers.is_empty(),
                 takes_controllers: self.settings.updates.controllers,
                 controller_error: self.site.address_error().unwrap_or_default().to_owned(),

@@ -38,7 +38,7 @@ pub(crate) async fn await_sessions(settings: &Settings) {
     }
 }
 
-/// Waits until all of the baseline has worked for a while. One good sample proves little, as NVUE reports a change as
+/// Waits until all of the baseline has worked for `steady`. One good sample proves little, as NVUE reports a change as
 /// applied before HBN has programmed it.
 ///
 /// # Errors
@@ -47,10 +47,11 @@ pub(crate) async fn prove(
     site: &mut Site,
     settings: &Settings,
     before: &Baseline,
+    steady: Duration,
     time: Duration,
 ) -> Result<(), String> {
     const PAUSE: Duration = Duration::from_millis(500);
-    let steady = settings.hbn.steady.min(settings.hbn.confirm / 4);
+    let steady = steady.min(settings.hbn.confirm / 4);
     let deadline = steady_now() + time;
     let mut good_since = None;
     loop {

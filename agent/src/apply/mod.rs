@@ -85,6 +85,8 @@ pub(crate) async fn apply(
     let followed = match plan.dhcp {
         DhcpStep::Install => dhcp.install(&target.files.dhcp).await,
         DhcpStep::Stop => dhcp.stop(&target.files.dhcp).await,
+        // No interface has been made anew.
+        DhcpStep::Keep if before.differs_only_in_public_addresses(target) => Ok(()),
         DhcpStep::Keep => change.listen_again(replaced).await,
     };
     if let Err(fault) = followed {
@@ -185,6 +187,7 @@ fn recorded(target: &Target, before: &FormerState<'_>, changed: bool) -> Result<
         underlay: target.underlay.clone(),
         given_up: given_up.cloned().collect(),
         nvue: target.nvue.clone(),
+        private_nvue: target.private_nvue.clone(),
         dhcp: target.dhcp.clone(),
         versions: target.versions.clone(),
         expected: Some(target.files.expected.clone()),

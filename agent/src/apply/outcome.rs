@@ -3,7 +3,10 @@
 use std::time::Instant;
 
 use super::nvue::NvueFault;
-use crate::state::{AppliedDir, Digest, Marker};
+use crate::{
+    desired::Target,
+    state::{AppliedDir, Digest, Marker},
+};
 
 /// What a successful apply did.
 pub(crate) struct Done {
@@ -60,6 +63,11 @@ pub(crate) struct FormerState<'a> {
 }
 
 impl FormerState<'_> {
+    /// Returns true if the DPU is known to run all of a target but its public addresses.
+    pub(crate) fn differs_only_in_public_addresses(&self, target: &Target) -> bool {
+        self.verified && self.marker.is_some_and(|marker| target.changes_only_public_addresses(marker))
+    }
+
     /// The NVUE text that the marker describes, if it is still there.
     pub(super) fn nvue(&self) -> Option<String> {
         let marker = self.marker?;

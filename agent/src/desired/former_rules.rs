@@ -10,7 +10,11 @@ pub(super) fn with_former_rules(
     if wanted.use_admin_network || runs.use_admin_network || wanted.instance_id != runs.instance_id {
         return None;
     }
-    let within_new_walls = |former: FlatInterfaceConfig| {
+    let within_new_walls = |mut former: FlatInterfaceConfig| {
+        // An address that has left may be routed to another server by now.
+        former
+            .public_addresses
+            .retain(|address| wanted.tenant_interfaces.iter().any(|new| new.public_addresses.contains(address)));
         match wanted.tenant_interfaces.iter().find(|new| new.vpc_vni == former.vpc_vni) {
             Some(new) => FlatInterfaceConfig {
                 vpc_peer_prefixes: new.vpc_peer_prefixes.clone(),

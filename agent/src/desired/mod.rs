@@ -14,7 +14,10 @@ use proto::forge::ManagedHostNetworkConfigResponse;
 use crate::{
     Settings,
     controller::Instruction,
-    render::{self, Duties, Environment, HbnVersion, HostInterfaces, NetworkConfig, ProvedFiles, Templates, Underlay},
+    render::{
+        self, Duties, Environment, HbnVersion, HostInterfaces, NetworkConfig, ProvedFiles, PublicRouting, Templates,
+        Underlay,
+    },
     state::{AppliedDir, Digest, Intent, IntentFile, Versions},
 };
 use consent::{CONSENT_FILE, RunningTemplates, summary};
@@ -44,6 +47,8 @@ pub(crate) struct Desired {
     target: Option<Rendered>,
     /// An intent that cannot be rendered, and why. The previous one stays, unless this one isolates the host.
     unusable: Option<(Digest, String)>,
+    /// What the templates with this digest were found to do with public addresses.
+    public_routing: Option<(String, PublicRouting)>,
 }
 
 /// An intent as files.
@@ -85,6 +90,7 @@ impl Desired {
             stored: true,
             target: None,
             unusable: None,
+            public_routing: None,
         };
         desired.infer_running_templates();
         desired
@@ -160,6 +166,25 @@ impl Desired {
     /// The digest of the target's templates; empty for the built-in ones.
     pub(crate) fn templates(&self) -> &str {
         &self.source().digest
+    }
+
+    /// Returns where the target's templates route public addresses. An operator's are tried once the site has pools.
+    pub(crate) fn public_routing(&mut self) -> PublicRouting {
+        let source = self.source();
+        if source.is_built_in() {
+            return PublicRouting::BUILT_IN;
+        }
+        if self.last().and_then(|last| last.servers.as_ref()).is_none_or(|site| site.public_pools.is_empty()) {
+            return PublicRouting::default();
+        }
+        if let Some((digest, known)) = &self.public_routing
+            && *digest == source.digest
+        {
+            return *known;
+        }
+        let found = source.render(|templates| Ok(PublicRouting::of(&self.environment, templates))).unwrap_or_default();
+        self.public_routing = Some((source.digest.clone(), found));
+        found
     }
 
     /// Whether this DPU uses the controller's templates.
@@ -263,13 +288,22 @@ impl Desired {
     }
 
     fn target_of(&self, intent: &Intent, source: &Source) -> Result<Target, String> {
-        let ProvedFiles { files, lost_ways } = source.render(|templates| self.render(intent, templates))?;
+        let (ProvedFiles { files, lost_ways }, private_nvue) =
+            source.render(|templates| Ok((self.render(intent, templates)?, self.private_nvue(intent, templates))))?;
         let Intent::Config(response) = intent else { return Ok(files.into()) };
         let config = NetworkConfig::try_from(&**response).map_err(|error| error.to_string())?;
         let Underlay { asn, route_servers, password, .. } = config.underlay();
         let sessions = format!("{asn} {route_servers:?} {:?}", password.as_ref().map(|password| password.reveal()));
         let underlay = Some(Digest::of(&[sessions.as_bytes(), source.digest.as_bytes()]));
-        Ok(Target { duties: Duties::of(&config, &self.environment), underlay, lost_ways, ..files.into() })
+        Ok(Target { duties: Duties::of(&config, &self.environment), underlay, private_nvue, lost_ways, ..files.into() })
+    }
+
+    fn private_nvue(&self, intent: &Intent, templates: &Templates) -> Option<Digest> {
+        if intent.cuts_off_host() {
+            return None;
+        }
+        let text = render::nvue_without_public_addresses(intent.last()?, &self.environment, templates)?;
+        Some(Digest::of(&[text.as_bytes()]))
     }
 
     fn render(&self, intent: &Intent, templates: &Templates) -> Result<ProvedFiles, String> {

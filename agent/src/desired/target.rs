@@ -2,7 +2,7 @@
 
 use crate::{
     render::{Detour, Dhcp, Duties, RenderedFiles},
-    state::{Digest, Versions},
+    state::{Digest, Marker, Versions},
 };
 
 /// The files that the DPU should run, with digests to compare them with the running ones.
@@ -10,6 +10,8 @@ use crate::{
 pub(crate) struct Target {
     pub(crate) files: RenderedFiles,
     pub(crate) nvue: Digest,
+    /// Stands for its NVUE text without public addresses, unless `nvue` does.
+    pub(crate) private_nvue: Option<Digest>,
     pub(crate) dhcp: Option<Digest>,
     /// None: isolated.
     pub(crate) versions: Option<Versions>,
@@ -28,6 +30,16 @@ impl Target {
         self.versions.is_none() || self.duties.quarantine
     }
 
+    /// Returns true if its files differ from the marker's in public addresses, and in nothing else.
+    pub(crate) fn changes_only_public_addresses(&self, marker: &Marker) -> bool {
+        let former = marker.private_nvue.as_ref().unwrap_or(&marker.nvue);
+        self.nvue != marker.nvue && self.private_nvue() == former && self.dhcp == marker.dhcp
+    }
+
+    fn private_nvue(&self) -> &Digest {
+        self.private_nvue.as_ref().unwrap_or(&self.nvue)
+    }
+
     /// The same in the next form to try after NVUE's refusal, if there is one. Detours that it names come first.
     pub(crate) fn after_refusal(&self, refusal: &str) -> Option<Self> {
         let mut left = Detour::all(self.cuts_off_host()).to_vec();
@@ -38,7 +50,8 @@ impl Target {
         let (detour, nvue) = left.into_iter().find_map(|detour| Some((detour, detour.take(&self.files.nvue)?)))?;
         let detours = self.detours.iter().copied().chain([detour]).collect();
         let (digest, files) = (Digest::of(&[nvue.as_bytes()]), RenderedFiles { nvue, ..self.files.clone() });
-        Some(Self { files, nvue: digest, detours, ..self.clone() })
+        let private_nvue = Some(Digest::of(&[self.private_nvue().as_str().as_bytes(), &[detour as u8]]));
+        Some(Self { files, nvue: digest, private_nvue, detours, ..self.clone() })
     }
 
     /// What a failed trial is remembered by. The controller has it tried again by giving it a new version.
@@ -64,6 +77,7 @@ impl From<RenderedFiles> for Target {
             versions,
             duties: Duties::default(),
             underlay: None,
+            private_nvue: None,
             detours: Vec::new(),
             lost_ways: Vec::new(),
         }

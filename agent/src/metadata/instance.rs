@@ -40,6 +40,7 @@ impl Instance {
         let ssh_keys = os.and_then(|os| os.ssh_keys.as_ref()).map(|keys| keys.items.clone()).unwrap_or_default();
         let key_names: Vec<String> = (0..ssh_keys.len()).map(|index| format!("{index}=key-{index}")).collect();
         let key_names = key_names.join("\n");
+        let public_addresses = physical.public_addresses.join("\n");
         let texts = [
             ("ipxe", script),
             ("user-data", os.map_or("", |os| os.user_data())),
@@ -50,6 +51,7 @@ impl Instance {
             // The one that cloud-init names the host by.
             ("meta-data/local-hostname", hostname),
             ("meta-data/machine-id", instance.machine_id.as_ref().map_or("", |machine| &machine.id)),
+            ("meta-data/public-addresses", &public_addresses),
             ("meta-data/public-ipv4", &physical.ip),
             ("meta-data/public-ipv6", physical.ipv6_interface_config.as_ref().map_or("", |ipv6| &ipv6.ip)),
             // The slash tells cloud-init that it is a directory.
@@ -78,5 +80,28 @@ impl Instance {
             };
         }
         self.documents.iter().find(|(name, _)| *name == path).map(|(_, text)| text.clone())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn public_addresses_have_a_key_of_their_own_while_there_are_any() {
+        let document = |addresses: &[&str], path| {
+            let response = json!({
+                "managed_host_config": {},
+                "instance": { "id": { "value": "i-1" } },
+                "tenant_interfaces": [{ "ip": "192.0.2.7", "public_addresses": addresses }],
+            });
+            Instance::of(&serde_json::from_value(response).unwrap(), "").unwrap().document(path)
+        };
+        let two = ["203.0.113.1", "203.0.113.2"];
+        assert_eq!(document(&two, "meta-data/public-addresses").unwrap(), "203.0.113.1\n203.0.113.2");
+        assert_eq!(document(&two, "meta-data/public-ipv4").unwrap(), "192.0.2.7");
+        assert_eq!(document(&[], "meta-data/public-addresses"), None);
     }
 }

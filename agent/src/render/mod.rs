@@ -17,6 +17,7 @@ mod names;
 mod nvue;
 mod policy;
 mod proof;
+mod public_addresses;
 mod statements;
 mod templates;
 
@@ -35,4 +36,5 @@ pub(crate) use nvue::Detour;
 pub use nvue::NvueFile;
 pub(crate) use policy::policy_of;
 pub use policy::{policy, policy_for};
+pub(crate) use public_addresses::{PublicRouting, nvue_without_public_addresses};
 pub use templates::{TemplateError, Templates};

@@ -74,6 +74,7 @@ const KNOWN_NAMES: &[&str] = &[
     "password",
     "ports",
     "provisioning_server",
+    "public_routes",
     "quarantined",
     "range",
     "rebind_secs",

@@ -41,6 +41,7 @@ fn add(holdings: &mut DpuHoldings, config: &ManagedHostNetworkConfigResponse) {
         add_address(interface.tenant_vrf_loopback_ip.as_ref());
         holdings.vnis.extend_from_slice(&[interface.vni, interface.vpc_vni]);
         holdings.prefixes.extend_from_slice(&interface.vpc_prefixes);
+        holdings.public_addresses.extend_from_slice(&interface.public_addresses);
         holdings.peer_vnis.extend_from_slice(&interface.vpc_peer_vnis);
         holdings.peer_prefixes.extend_from_slice(&interface.vpc_peer_prefixes);
     }

@@ -21,6 +21,9 @@ use crate::render::{Acknowledgement, Duties, Expectations};
 pub(crate) struct Marker {
     /// Digest of the NVUE text that runs.
     pub(crate) nvue: Digest,
+    /// Stands for that text without public addresses, unless `nvue` does.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) private_nvue: Option<Digest>,
     /// Digest of the DHCP server's mode and files; none if no server is managed here.
     pub(crate) dhcp: Option<Digest>,
     /// The versions to report for it; none while isolated.
@@ -207,6 +210,7 @@ mod tests {
             expected: None,
             duties: Duties::default(),
             underlay: None,
+            private_nvue: None,
             given_up: BTreeSet::new(),
             since: timestamp(SystemTime::UNIX_EPOCH),
         }

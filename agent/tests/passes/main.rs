@@ -16,6 +16,7 @@ mod lost_ways;
 mod metadata;
 mod notifications;
 mod process;
+mod public_addresses;
 mod rebooting;
 mod relocating;
 mod renewal;

@@ -12,5 +12,7 @@ mod laws;
 mod lists;
 mod pairs;
 mod proof;
+mod public_addresses;
 mod responses;
+mod vpc_dns;
 mod ways;

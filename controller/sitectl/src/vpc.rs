@@ -1,7 +1,8 @@
 //! `sitectl vpc`.
 
 use proto::site::{
-    CreateVpcRequest, DeleteVpcRequest, ListVpcsRequest, PeerVpcsRequest, SetVpcSourceCheckRequest, Vpc,
+    CreateVpcRequest, DeleteVpcRequest, ListVpcsRequest, PeerVpcsRequest, SetVpcSourceCheckRequest, UpdateVpcRequest,
+    Vpc, VpcRef,
 };
 
 use crate::{
@@ -32,6 +33,28 @@ pub(crate) enum VpcCommand {
         /// Lets its hosts send from any address, as routers do
         #[arg(long)]
         no_source_check: bool,
+        #[command(flatten)]
+        dns: Dns,
+    },
+    /// Changes a VPC's name servers or domain, or adds prefixes
+    #[command(group(clap::ArgGroup::new("change").required(true).multiple(true)
+        .args(["nameservers", "domain", "clear_nameservers", "add_prefixes"])))]
+    Update {
+        /// Id or name
+        vpc: String,
+        #[command(flatten)]
+        dns: Dns,
+        /// Returns to the site's name servers
+        #[arg(long, conflicts_with = "nameservers")]
+        clear_nameservers: bool,
+        /// A further prefix for its instances; may be repeated
+        #[arg(long = "add-prefix", value_name = "CIDR")]
+        add_prefixes: Vec<String>,
+    },
+    /// Shows one VPC with its name servers and domain
+    Show {
+        /// Id or name
+        vpc: String,
     },
     /// Lists VPCs with their VNI and prefixes
     List,
@@ -60,11 +83,21 @@ pub(crate) enum VpcCommand {
     },
 }
 
+#[derive(clap::Args)]
+pub(crate) struct Dns {
+    /// A name server that its hosts get in place of the site's; up to three
+    #[arg(long = "nameserver", value_name = "ADDRESS")]
+    nameservers: Vec<String>,
+    /// Ends the names of its hosts; an empty one stands for the site's
+    #[arg(long)]
+    domain: Option<String>,
+}
+
 pub(crate) async fn run(command: VpcCommand, mut controller: Controller, format: Format) -> Result<String, Failure> {
     let failure = controller.failure();
     let site = &mut controller.site;
     match command {
-        VpcCommand::Create { name, tenant, prefixes, virtualization, routing_profile, no_source_check } => {
+        VpcCommand::Create { name, tenant, prefixes, virtualization, routing_profile, no_source_check, dns } => {
             let request = CreateVpcRequest {
                 name,
                 tenant_organization_id: tenant,
@@ -72,9 +105,20 @@ pub(crate) async fn run(command: VpcCommand, mut controller: Controller, format:
                 virtualization,
                 routing_profile,
                 no_source_check,
+                nameservers: dns.nameservers,
+                domain: dns.domain.unwrap_or_default(),
             };
             let vpc = site.create_vpc(request).await.map(heeded).map_err(failure)?;
             format.answer(&vpc, |vpc| list(std::slice::from_ref(vpc)))
+        }
+        VpcCommand::Update { vpc, dns: Dns { nameservers, domain }, clear_nameservers, add_prefixes } => {
+            let request = UpdateVpcRequest { vpc, nameservers, clear_nameservers, domain, add_prefixes };
+            let vpc = site.update_vpc(request).await.map_err(failure)?.into_inner();
+            format.answer(&vpc, show)
+        }
+        VpcCommand::Show { vpc } => {
+            let vpc = site.get_vpc(VpcRef { vpc }).await.map_err(failure)?.into_inner();
+            format.answer(&vpc, show)
         }
         VpcCommand::List => {
             let answer = site.list_vpcs(ListVpcsRequest::default()).await.map_err(failure)?.into_inner();
@@ -101,6 +145,22 @@ pub(crate) async fn run(command: VpcCommand, mut controller: Controller, format:
     }
 }
 
+fn show(vpc: &Vpc) -> String {
+    let or_of_site = |own: &str| if own.is_empty() { "the site's" } else { own }.to_owned();
+    let mut lines = vec![
+        list(std::slice::from_ref(vpc)).trim_end().to_owned(),
+        format!("name servers: {}", or_of_site(&vpc.nameservers.join(" "))),
+        format!("domain: {}", or_of_site(&vpc.domain)),
+    ];
+    let without = vpc.instances_without_nameservers;
+    if without > 0 {
+        lines.push(format!(
+            "instances that keep the site's name servers until their DPUs have a newer agent: {without}"
+        ));
+    }
+    lines.join("\n")
+}
+
 fn list(vpcs: &[Vpc]) -> String {
     let row = |vpc: &Vpc| {
         let nets = vpc.prefixes.iter().flat_map(|prefix| [prefix.prefix.as_str(), prefix.ipv6_prefix.as_str()]);
@@ -112,7 +172,7 @@ fn list(vpcs: &[Vpc]) -> String {
             vpc.virtualization.clone(),
             vpc.routing_profile.clone(),
             prefixes,
-            vpc.peers.join(" "),
+            peers(vpc),
             vpc.id.clone(),
             if vpc.source_check { "on" } else { "off" }.to_owned(),
         ]
@@ -122,4 +182,11 @@ fn list(vpcs: &[Vpc]) -> String {
         vpcs.iter().map(row).collect(),
         "no VPCs",
     )
+}
+
+/// Names a VPC's peers. One of another tenant has its id and its prefixes in place of a name.
+fn peers(vpc: &proto::site::Vpc) -> String {
+    let mut peers = vpc.peers.clone();
+    peers.extend(vpc.foreign_peers.iter().map(|peer| format!("{}({})", peer.id, peer.prefixes.join(","))));
+    peers.join(" ")
 }

@@ -43,6 +43,18 @@ pub(crate) fn start(node: &str, routing: &Routing) -> Result<()> {
     Ok(())
 }
 
+/// Gives further commands to `staticd` and `bgpd` while they run.
+pub(crate) fn edit(node: &str, edits: &Routing) -> Result<()> {
+    for (name, lines) in [("staticd", &edits.staticd), ("bgpd", &edits.bgpd)] {
+        let mut vty = Vty::open(&Daemon { node, name })?;
+        vty.ask("configure terminal")?;
+        for line in lines.iter().map(String::as_str).chain(["end"]) {
+            vty.ask(line).with_context(|| format!("{name} of {node}"))?;
+        }
+    }
+    Ok(())
+}
+
 /// Ends the daemons, which withdraw their routes.
 pub(crate) fn stop(node: &str) -> Result<()> {
     ["bgpd", "staticd", "zebra"].into_iter().try_for_each(|name| Daemon { node, name }.stop())

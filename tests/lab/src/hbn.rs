@@ -101,10 +101,11 @@ impl Hbn {
         inside(self.0.name, || run("ebtables-nft-restore", &rules).map(drop))
     }
 
-    /// Changes what differs. FRR is restarted for a new configuration.
+    /// Changes what differs. FRR is restarted for a new configuration, unless only static routes come or go.
     fn program(&self, new: &Model) -> Result<()> {
         let (node, old) = (self.0.name, self.model()?);
-        let restart = new.routing != old.routing || new.links.devices != old.links.devices;
+        let edits = if new.links == old.links { new.routing.route_edits_after(&old.routing) } else { None };
+        let restart = (new.routing != old.routing && edits.is_none()) || new.links.devices != old.links.devices;
         if restart {
             frr::stop(node)?;
         }
@@ -116,6 +117,8 @@ impl Hbn {
         }
         if restart {
             frr::start(node, &new.routing)?;
+        } else if let Some(edits) = &edits {
+            frr::edit(node, edits)?;
         }
         fs::write(self.file("model.new"), serde_json::to_string_pretty(new)?)?;
         Ok(fs::rename(self.file("model.new"), self.file("model.json"))?)

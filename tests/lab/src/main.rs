@@ -88,6 +88,12 @@ enum Command {
         #[arg(long, value_name = "DIR")]
         files: Option<PathBuf>,
     },
+    /// Attaches a public address, and times its move to another host
+    Addresses {
+        /// Where the table, logs and configurations are left [default: target/lab-files]
+        #[arg(long, value_name = "DIR")]
+        files: Option<PathBuf>,
+    },
     /// Plays tenants and faults on the real OpenSM, and asks it who reaches whom
     Infiniband {
         #[command(flatten)]
@@ -105,6 +111,8 @@ enum Command {
     InsideRollouts,
     #[command(hide = true)]
     InsideClaims,
+    #[command(hide = true)]
+    InsideAddresses,
     #[command(hide = true)]
     InsideBoot {
         #[command(flatten)]
@@ -139,7 +147,11 @@ fn run(arguments: Arguments) -> Result<ExitCode> {
     let public = matches!(
         arguments.command,
         None | Some(
-            Command::Boot { .. } | Command::Rollouts { .. } | Command::Claims { .. } | Command::Infiniband { .. }
+            Command::Boot { .. }
+                | Command::Rollouts { .. }
+                | Command::Claims { .. }
+                | Command::Addresses { .. }
+                | Command::Infiniband { .. }
         )
     );
     ensure!(public || sandbox::files().is_some(), "this command is for the lab's own use");
@@ -162,6 +174,14 @@ fn run(arguments: Arguments) -> Result<ExitCode> {
         }
         Some(Command::InsideClaims) => {
             play::play(&Scenario::of_claims()?, Kind::Bridged, &Options::default(), Duration::from_millis(500))?
+        }
+        Some(Command::Addresses { files }) => {
+            let (programs, files) = directories(files)?;
+            let arguments = vec!["inside-addresses".into()];
+            sandbox::run(Run { name: "addresses", arguments, emulated: false, interactive: false }, &programs, &files)?
+        }
+        Some(Command::InsideAddresses) => {
+            play::play(&Scenario::of_addresses()?, Kind::Bridged, &Options::default(), Duration::from_millis(500))?
         }
         Some(Command::Infiniband { plan, files }) => {
             let (programs, files) = directories(files)?;

@@ -14,7 +14,7 @@ use crate::{
     claims, fabric,
     hbn::Hbn,
     hosts::{Hosts, forget_neighbors},
-    netns::STATE,
+    netns::{STATE, ip},
     options::Options,
     probe::{Shot, count_losses, fire, first_arrivals, last_arrival},
     prompt, routes,
@@ -26,6 +26,8 @@ use crate::{
 
 /// A repair has to reach all DPUs within this time after `sitectl` has started.
 const REPAIR_LIMIT: Duration = Duration::from_secs(5);
+/// The same holds for the move of a public address.
+const MOVE_LIMIT: Duration = Duration::from_secs(10);
 
 /// A run of the lab.
 struct Play {
@@ -98,7 +100,8 @@ impl Play {
         for name in &step.isolated {
             self.states.remove(Dpu::named(name)?.host);
         }
-        self.product.settle(&self.states, &step.isolated, step.stops.is_none() && step.repaired.is_empty())?;
+        let is_timed = step.stops.is_some() || !step.repaired.is_empty() || step.moved.is_some();
+        self.product.settle(&self.states, &step.isolated, !is_timed)?;
         Ok(None)
     }
 
@@ -122,17 +125,27 @@ impl Play {
         let shots = step.repaired.iter().map(|probe| self.hosts.aim(probe, true)).collect::<Result<Vec<_>>>()?;
         let (times, refusal) = first_arrivals(&shots, || self.change(step))?;
         for (probe, time) in step.repaired.iter().zip(times) {
-            rows.push(Row {
-                from: probe.from.clone(),
-                to: probe.to.clone(),
-                what: format!("first {probe}"),
-                should: format!("in {} s", REPAIR_LIMIT.as_secs()),
-                seen: time.map_or_else(|| "never".to_owned(), |time| format!("{:.2} s", time.as_secs_f64())),
-                reach: None,
-                agrees: time.is_some_and(|time| time <= REPAIR_LIMIT),
-                why: probe.why.clone(),
-            });
+            rows.push(first_arrival_row(probe, time, REPAIR_LIMIT));
         }
+        Ok(refusal)
+    }
+
+    /// Works like [`Self::change`], and adds rows for the time of a public address's move and for what is lost meanwhile.
+    fn move_address(&mut self, step: &Step, probe: &Probe, rows: &mut Vec<Row>) -> Result<Option<String>> {
+        self.product.wait_for_streams()?;
+        let steady = step.steady.iter().map(|probe| self.hosts.aim(probe, true)).collect::<Result<Vec<_>>>()?;
+        let shots = [self.hosts.aim(probe, true)?];
+        let mut confirmed = None;
+        let change = || {
+            let began = Instant::now();
+            let refusal = self.change(step)?;
+            confirmed = Some(began.elapsed());
+            Ok(refusal)
+        };
+        let (counts, (times, refusal)) = count_losses(&steady, || first_arrivals(&shots, change))?;
+        rows.extend(times.into_iter().map(|time| first_arrival_row(probe, time, MOVE_LIMIT)));
+        rows.push(timed_row("both DPUs confirm".to_owned(), confirmed, MOVE_LIMIT));
+        rows.extend(step.steady.iter().zip(counts).map(loss_row));
         Ok(refusal)
     }
 
@@ -143,36 +156,30 @@ impl Play {
             let outcome = rollout.run(&self.product)?;
             self.product.settle(&self.states, &[], false).map(|()| outcome)
         })?;
-        let row = |(probe, (sent, lost)): (&Probe, (usize, usize))| Row {
-            from: probe.from.clone(),
-            to: probe.to.clone(),
-            what: format!("{sent} of {probe}"),
-            should: "0 lost".into(),
-            seen: format!("{lost} lost"),
-            reach: None,
-            agrees: lost == 0 && sent > 0,
-            why: probe.why.clone(),
-        };
-        Ok([outcome].into_iter().chain(step.steady.iter().zip(counts).map(row)).collect())
+        Ok([outcome].into_iter().chain(step.steady.iter().zip(counts).map(loss_row)).collect())
     }
 
     fn step(&mut self, step: &Step) -> Result<()> {
         let refused = step.refused.iter().map(|change| change.run(&self.product)).collect::<Result<Vec<_>>>()?;
         let rolled_out = step.rollout.as_ref().map(|rollout| self.roll_out(step, rollout)).transpose()?;
-        let mut repaired = Vec::new();
-        let refusal = match &step.stops {
-            Some(probe) => self.timed_change(step, probe)?,
-            None if !step.repaired.is_empty() => self.repair(step, &mut repaired)?,
-            None => self.change(step)?,
+        let mut timed = Vec::new();
+        let refusal = match (&step.stops, &step.moved) {
+            (Some(probe), _) => self.timed_change(step, probe)?,
+            (_, Some(probe)) => self.move_address(step, probe, &mut timed)?,
+            _ if !step.repaired.is_empty() => self.repair(step, &mut timed)?,
+            _ => self.change(step)?,
         };
         if let Some(why) = refusal {
             return self.row(&Row { should: "accepted".into(), seen: "refused".into(), why, ..Row::default() });
         }
         fabric::converge(self.machines)?;
         self.say(&table::header())?;
-        rolled_out.iter().flatten().chain(&repaired).try_for_each(|row| self.row(row))?;
+        rolled_out.iter().flatten().chain(&timed).try_for_each(|row| self.row(row))?;
         refused.iter().try_for_each(|row| self.row(row))?;
         self.leases(step)?;
+        for (host, address) in &step.public {
+            ip(host, &[format!("address replace {address}/32 dev lo")])?;
+        }
         for (host, addresses) in &step.announces {
             claims::announce(host, self.hosts.gateway(Port::named(host)?)?, addresses)?;
         }
@@ -245,5 +252,37 @@ impl Play {
     fn say(&mut self, line: &str) -> Result<()> {
         writeln!(self.table, "{line}")?;
         Ok(writeln!(std::io::stdout(), "{line}")?)
+    }
+}
+
+fn loss_row((probe, (sent, lost)): (&Probe, (usize, usize))) -> Row {
+    Row {
+        from: probe.from.clone(),
+        to: probe.to.clone(),
+        what: format!("{sent} of {probe}"),
+        should: "0 lost".into(),
+        seen: format!("{lost} lost"),
+        reach: None,
+        agrees: lost == 0 && sent > 0,
+        why: probe.why.clone(),
+    }
+}
+
+fn first_arrival_row(probe: &Probe, time: Option<Duration>, limit: Duration) -> Row {
+    Row {
+        from: probe.from.clone(),
+        to: probe.to.clone(),
+        why: probe.why.clone(),
+        ..timed_row(format!("first {probe}"), time, limit)
+    }
+}
+
+fn timed_row(what: String, time: Option<Duration>, limit: Duration) -> Row {
+    Row {
+        what,
+        should: format!("in {} s", limit.as_secs()),
+        seen: time.map_or_else(|| "never".to_owned(), |time| format!("{:.2} s", time.as_secs_f64())),
+        agrees: time.is_some_and(|time| time <= limit),
+        ..Row::default()
     }
 }

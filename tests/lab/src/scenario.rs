@@ -62,6 +62,8 @@ pub(crate) struct Scenario {
 pub(crate) struct Step {
     pub(crate) name: String,
     pub(crate) title: String,
+    /// The step is left out for the other kind of VPC.
+    pub(crate) only: Option<Kind>,
     /// Hosts whose discovery image does not report during this step.
     pub(crate) silent: Vec<String>,
     /// A DPU, and a command of `sitectl` whose change it has on trial when the step begins.
@@ -75,7 +77,7 @@ pub(crate) struct Step {
     /// Addresses that hosts announce by BGP from this step on.
     pub(crate) announces: BTreeMap<String, Vec<Ipv4Addr>>,
     pub(crate) rollout: Option<Rollout>,
-    /// Probes that are sent all through the rollout, and of which none may be lost.
+    /// Probes that are sent all through the rollout or the move, and of which none may be lost.
     pub(crate) steady: Vec<Probe>,
     /// States that hosts come to, and stay in until another step names them.
     pub(crate) states: BTreeMap<String, String>,
@@ -85,6 +87,11 @@ pub(crate) struct Step {
     pub(crate) leases: BTreeMap<String, Ipv4Net>,
     /// Addresses that ports set themselves.
     pub(crate) ipv6: BTreeMap<String, Ipv6Addr>,
+    /// Public addresses that hosts set themselves, whether they are attached or not.
+    pub(crate) public: BTreeMap<String, Ipv4Addr>,
+    /// A probe to a public address, which the step's commands move to its receiver. Within ten seconds it has to arrive,
+    /// and all DPUs have to confirm. No agent gets a signal.
+    pub(crate) moved: Option<Probe>,
     /// The lab removes the DPUs' filters during this step.
     pub(crate) unfiltered: bool,
     /// The DPUs run templates that lose ways, so `reach` is not asked.
@@ -146,6 +153,9 @@ pub(crate) struct Probe {
     pub(crate) to: String,
     /// The packet's destination, if that is not the receiver's own address.
     pub(crate) at: Option<IpAddr>,
+    /// That destination, or `source`, is a public address.
+    #[serde(default)]
+    pub(crate) public: bool,
     pub(crate) send: Payload,
     #[serde(default)]
     pub(crate) ipv6: bool,
@@ -231,7 +241,7 @@ impl fmt::Display for Probe {
             Some(port.map_or_else(|| name.to_owned(), |port| format!("{name}/{port}"))),
             self.ipv6.then(|| "IPv6".into()),
             self.at.map(|address| address.to_string()),
-            self.source.map(|_| "forged".into()),
+            self.source.map(|source| if self.public { format!("from {source}") } else { "forged".into() }),
             self.tag.map(|tag| format!("tag {tag}")),
             self.direct.then(|| "to its MAC".into()),
             self.vxlan.map(|tunnel| match tunnel {
@@ -259,7 +269,7 @@ impl Probe {
     pub(crate) fn reach_question(&self) -> Option<(&'static str, String)> {
         let host = Port::named(&self.from).ok()?.dpu.host;
         // It does not know which host has announced an address.
-        if self.at.is_some() && Port::named(&self.to).is_ok() {
+        if self.at.is_some() && !self.public && Port::named(&self.to).is_ok() {
             return None;
         }
         // It knows a port by its address, so it takes a forged packet for one of the first port.
@@ -291,8 +301,14 @@ impl Scenario {
         Self::parse(include_str!("../claims.yaml"), Kind::Bridged)
     }
 
+    /// The scenario of public addresses, which has bridged VPCs.
+    pub(crate) fn of_addresses() -> Result<Self> {
+        Self::parse(include_str!("../addresses.yaml"), Kind::Bridged)
+    }
+
     fn parse(text: &str, kind: Kind) -> Result<Self> {
         let mut scenario: Self = serde_yaml::from_str(text).context("read the scenario")?;
+        scenario.steps.retain(|step| step.only.is_none_or(|only| only == kind));
         for step in &mut scenario.steps {
             step.arrives.retain(|probe| probe.only.is_none_or(|only| only == kind));
             step.blocked.retain(|probe| probe.only.is_none_or(|only| only == kind));
@@ -337,6 +353,7 @@ mod tests {
             assert!(Scenario::of(kind).unwrap().steps.iter().any(|step| !step.blocked.is_empty()));
         }
         assert!(Scenario::of_claims().unwrap().steps.iter().any(|step| !step.refused.is_empty()));
+        assert!(Scenario::of_addresses().unwrap().steps.iter().any(|step| step.moved.is_some()));
         assert!(Scenario::of_rollouts().unwrap().steps.iter().any(|step| !step.steady.is_empty()));
     }
 

@@ -44,6 +44,7 @@ impl NvueConfig for Plane {
 #[derive(Debug)]
 pub(crate) struct Hbn {
     model: simulator::Hbn<Plane>,
+    pub(crate) dhcp_file: PathBuf,
     route_servers: RefCell<RouteServers>,
 }
 
@@ -76,7 +77,11 @@ fn route_servers_in(tree: &Tree) -> Vec<Ipv4Addr> {
 
 impl Hbn {
     pub(crate) fn new(dhcp_file: PathBuf, lists_revisions: bool) -> Self {
-        Self { model: simulator::Hbn::new(dhcp_file, lists_revisions), route_servers: RefCell::default() }
+        Self {
+            model: simulator::Hbn::new(dhcp_file.clone(), lists_revisions),
+            dhcp_file,
+            route_servers: RefCell::default(),
+        }
     }
 
     /// Returns the file of the applied revision, which is empty as it comes from the factory.

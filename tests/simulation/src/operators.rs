@@ -38,7 +38,7 @@ impl Site {
             let tenant = CreateTenantRequest {
                 name: name.into(),
                 quota: [("untyped".into(), hosts)].into(),
-                blocks: Vec::new(),
+                ..Default::default()
             };
             self.controller.operators.create_tenant(Request::new(tenant)).await.context("creating a tenant")?;
         }

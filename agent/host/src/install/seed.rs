@@ -29,7 +29,7 @@ pub(super) enum Start {
 
 /// Names and contents.
 pub(super) fn files(job: &Job<'_>, seed: &Seed, start: Start) -> Vec<(&'static str, String)> {
-    let mut files = vec![("meta-data", meta_data(seed)), ("network-config", network(job.mac, &seed.ports))];
+    let mut files = vec![("meta-data", meta_data(seed)), ("network-config", network(job.mac, seed))];
     let mut user_data = seed.user_data.clone().unwrap_or_default();
     if start == Start::Hook {
         let hook = boot_hook(&first_boot(job, seed));
@@ -70,7 +70,8 @@ fn meta_data(seed: &Seed) -> String {
 }
 
 /// Only the boot port is renamed and waited for: cloud-init gives up if a port that it has to rename is missing.
-fn network(boot: MacAddress, ports: &[Port]) -> String {
+fn network(boot: MacAddress, seed: &Seed) -> String {
+    let ports = &seed.ports;
     let first = Port::new(boot, true, ports.iter().any(|port| port.mac == boot && port.ipv6));
     let others = ports.iter().filter(|port| port.mac != boot && (port.ipv4 || port.ipv6));
     let mut text = "version: 2\nethernets:\n".to_owned();
@@ -81,6 +82,10 @@ fn network(boot: MacAddress, ports: &[Port]) -> String {
             (format!("port{index}"), "optional: true")
         };
         let _ = writeln!(text, "  {name}:\n    match:\n      macaddress: \"{}\"\n    {role}", port.mac);
+        if index == 0 && !seed.public_addresses.is_empty() {
+            let addresses = Vec::from_iter(seed.public_addresses.iter().map(|address| format!("{address}/32")));
+            let _ = writeln!(text, "    addresses: [{}]", addresses.join(", "));
+        }
         // The lowest metric has the default route.
         let metric = BOOT_PORT_METRIC * (index + 1);
         for (family, _) in [(4, port.ipv4), (6, port.ipv6)].into_iter().filter(|(_, has)| *has) {
@@ -130,4 +135,20 @@ fn with_hook(hook: &str, user_data: &str) -> Option<String> {
         "Content-Type: multipart/mixed; boundary=\"{boundary}\"\nMIME-Version: 1.0\n\n\
          --{boundary}\n{parts}\n--{boundary}--\n"
     ))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_boot_port_gets_the_public_addresses_and_keeps_its_lease() {
+        let boot = "02:00:5e:00:00:01".parse().unwrap();
+        let mut seed = Seed::default();
+        seed.ports = vec![Port::new("02:00:5e:00:00:02".parse().unwrap(), true, false)];
+        let private = network(boot, &seed);
+        seed.public_addresses = vec![[203, 0, 113, 7].into(), [203, 0, 113, 8].into()];
+        let added = "set-name: boot0\n    addresses: [203.0.113.7/32, 203.0.113.8/32]";
+        assert_eq!(network(boot, &seed), private.replace("set-name: boot0", added));
+    }
 }

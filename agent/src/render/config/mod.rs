@@ -103,6 +103,8 @@ impl TryFrom<&ManagedHostNetworkConfigResponse> for NetworkConfig {
             ntp_servers: servers("ntp_servers", &message.ntp_servers, scope)?,
             site_nameservers: servers("servers.nameservers", &site.nameservers, scope)?,
             site_ntp_servers: servers("servers.ntp_servers", &site.ntp_servers, scope)?,
+            vpc_nameservers: servers("servers.vpc_nameservers", &site.vpc_nameservers, scope)?,
+            public_pools: list("servers.public_pools", scope.listed(&site.public_pools))?,
             dhcpv6_preference: message.dhcpv6_server_preference.map(preference).transpose()?,
             min_links: usize::try_from(message.min_dpu_functioning_links.unwrap_or(2)).unwrap_or(usize::MAX),
             host_route_limit: message.safeguards.map(|site| site.max_host_routes).filter(|limit| *limit > 0),

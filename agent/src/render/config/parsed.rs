@@ -51,6 +51,10 @@ pub struct NetworkConfig {
     /// The host gets the site file's servers only if the agent's settings name none.
     pub(crate) site_nameservers: Vec<IpAddr>,
     pub(crate) site_ntp_servers: Vec<IpAddr>,
+    /// The tenant's name servers replace all others.
+    pub(crate) vpc_nameservers: Vec<IpAddr>,
+    /// The site's public addresses are in these prefixes.
+    pub(crate) public_pools: Vec<Prefix>,
     pub(crate) dhcpv6_preference: Option<u8>,
     pub(crate) min_links: usize,
     /// Most routes of one family that the host may announce in a session.
@@ -109,6 +113,7 @@ impl NetworkConfig {
             return Walls::default();
         }
         let anycast = [true, false].into_iter().flat_map(|v4| self.announced(port, v4)).map(Prefix::net);
+        let other_sources = anycast.chain(nets(&self.intercept.public_prefixes)).chain(port.public_prefixes());
         let mut walls = Walls::from(WallPrefixes {
             bridged: self.virtualization == Virtualization::Etv,
             own: nets(&port.vpc_prefixes).collect(),
@@ -117,8 +122,11 @@ impl NetworkConfig {
             denied: nets(&self.deny_prefixes).collect(),
             infrastructure: nets(&self.site.infrastructure).collect(),
             admin_segment: port.subnet.as_ref().filter(|_| self.network.is_admin()).map(Prefix::net),
-            other_sources: port.source_check.then(|| anycast.chain(nets(&self.intercept.public_prefixes)).collect()),
+            other_sources: port.source_check.then(|| other_sources.collect()),
         });
+        if !port.source_check {
+            walls.sources = Addresses::from_iter(nets(&self.public_pools));
+        }
         if let Some(own) = port.address.filter(|_| port.own_source_only) {
             let own = IpNet::V4(own.into());
             walls.sources = Addresses::all_but(std::iter::once(own).chain(traffic::unrouted_sources()));

@@ -5,15 +5,16 @@ use std::{
     net::{IpAddr, Ipv4Addr, Ipv6Addr},
 };
 
+use ipnet::IpNet;
 use proto::forge::{FlatInterfaceConfig, InterfaceFunctionType};
 use traffic::{
     Walls,
-    limits::{MAX_VLAN, MAX_VNI},
+    limits::{MAX_VLAN, MAX_VNI, special_purpose},
 };
 
 use super::{
     ConfigError, Prefix, RoutingProfile,
-    field::{fault, host_name, networks, number_some, option_text, parse_some},
+    field::{fault, host_name, networks, number_some, option_text, parse, parse_some},
     routing,
     scope::Scope,
 };
@@ -59,6 +60,8 @@ pub(crate) struct Port {
     pub(super) source_check: bool,
     /// Whether the host may send only from `address`.
     pub(super) own_source_only: bool,
+    /// The DPU routes these to `address`. A quarantined host has none.
+    pub(crate) public_addresses: Vec<Ipv4Addr>,
     /// Filled in once the whole response is read.
     pub(crate) walls: Walls,
 }
@@ -157,6 +160,7 @@ impl Port {
             security_group: None,
             source_check: message.source_check,
             own_source_only: message.own_source_only,
+            public_addresses: public_addresses(&at, message, scope)?,
             walls: Walls::default(),
         })
     }
@@ -165,6 +169,11 @@ impl Port {
     pub(crate) fn addresses(&self) -> impl Iterator<Item = IpAddr> + '_ {
         let v6 = self.ipv6.as_ref().and_then(|ipv6| ipv6.address).map(IpAddr::from);
         self.address.map(IpAddr::from).into_iter().chain(v6)
+    }
+
+    /// Returns each public address as a /32.
+    pub(crate) fn public_prefixes(&self) -> Vec<IpNet> {
+        self.public_addresses.iter().map(|address| IpNet::V4((*address).into())).collect()
     }
 
     /// Returns the IPv4 gateway's address, with the length of its prefix.
@@ -188,6 +197,35 @@ impl Port {
         let ipv6 = self.ipv6.iter().flat_map(|ipv6| &ipv6.svi).map(|svi| svi.cidr(ipv6_length));
         self.svi.iter().map(|svi| svi.cidr(length)).chain(ipv6).collect()
     }
+}
+
+/// Parses a port's public addresses, and refuses them on a port that would not filter them.
+fn public_addresses(
+    at: &dyn fmt::Display,
+    message: &FlatInterfaceConfig,
+    scope: Scope,
+) -> Result<Vec<Ipv4Addr>, ConfigError> {
+    /// The controller attaches fewer. Each adds up to 32 rules to the port's lists.
+    const MAX_ADDRESSES: usize = 64;
+    let mut addresses = Vec::new();
+    if message.public_addresses.is_empty() || !scope.groups_decide() {
+        return Ok(addresses);
+    }
+    let field = &*format!("{at}.public_addresses");
+    if message.ip.is_empty() || message.network_security_group.is_none() || !message.source_check {
+        return Err(fault(field, "needs `ip`, a security group and `source_check`"));
+    }
+    if message.public_addresses.len() > MAX_ADDRESSES {
+        return Err(fault(field, format_args!("has more than {MAX_ADDRESSES} addresses")));
+    }
+    for text in &message.public_addresses {
+        let address: Ipv4Addr = parse(field, text, "an IPv4 address")?;
+        if let Some(why) = special_purpose(IpNet::V4(address.into())) {
+            return Err(fault(field, format_args!("has {address}: {why}")));
+        }
+        addresses.push(address);
+    }
+    Ok(addresses)
 }
 
 fn is_ipv6_only(message: &FlatInterfaceConfig) -> bool {

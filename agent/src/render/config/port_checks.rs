@@ -29,6 +29,7 @@ impl NetworkConfig {
             }
             self.check_fields(port)?;
         }
+        self.check_public_addresses()?;
         self.check_vlans()?;
         self.check_vnis()?;
         self.check_peers()
@@ -74,6 +75,20 @@ impl NetworkConfig {
     /// The VNI that a port's VLAN is bridged to.
     pub(crate) fn bridged_vni(&self, port: &Port) -> Option<u32> {
         port.vni.filter(|_| port.layer2 && (self.is_fnn() || self.network == Network::Tenant))
+    }
+
+    /// A public address has to belong to one port.
+    fn check_public_addresses(&self) -> Result<(), ConfigError> {
+        let mut known = Vec::new();
+        for port in &self.ports {
+            for address in &port.public_addresses {
+                if known.contains(address) {
+                    return Err(port.fault("public_addresses", format_args!("repeats {address}")));
+                }
+                known.push(*address);
+            }
+        }
+        Ok(())
     }
 
     /// Ports with the same VLAN have to be in the same network.

@@ -16,19 +16,28 @@ pub(super) struct SiteOptions {
 
 impl SiteOptions {
     /// Within each family, the DPU's own settings replace the site file's servers. The time servers that NICo's
-    /// controller sends replace both.
+    /// controller sends replace both, and so do a VPC's name servers.
     pub(super) fn of(config: Option<&NetworkConfig>, environment: &Environment) -> Self {
         let own = &environment.dhcp;
         let site_dns = ByFamily::of(config.map(|config| &config.site_nameservers));
         let site_ntp = ByFamily::of(config.map(|config| &config.site_ntp_servers));
         let nico_ntp = ByFamily::of(config.map(|config| &config.ntp_servers));
-        Self {
+        let mut options = Self {
             nameservers: first_filled(&[&own.nameservers, &site_dns.ipv4]),
             ipv6_nameservers: first_filled(&[&own.ipv6_nameservers, &site_dns.ipv6]),
             ntp_servers: first_filled(&[&nico_ntp.ipv4, &own.ntp_servers, &site_ntp.ipv4]),
             ipv6_ntp_servers: first_filled(&[&nico_ntp.ipv6, &site_ntp.ipv6]),
             dhcpv6_preference: config.and_then(|config| config.dhcpv6_preference),
+        };
+        // A server of the site in the other family would not know the tenant's names.
+        if let Some(config) = config
+            && !config.vpc_nameservers.is_empty()
+        {
+            let vpc_dns = ByFamily::of(Some(&config.vpc_nameservers));
+            options.nameservers = vpc_dns.ipv4;
+            options.ipv6_nameservers = vpc_dns.ipv6;
         }
+        options
     }
 }
 

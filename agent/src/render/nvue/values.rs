@@ -8,6 +8,7 @@ use crate::render::{
     dhcp::{Ipv6Network, ipv6_networks},
     environment::Environment,
     error::RenderError,
+    names::vrf_name,
 };
 
 /// Each port has ten numbers in route maps, so that a rule's number shows its port.
@@ -30,6 +31,15 @@ pub(super) struct Base<'a> {
     tenant_asn: String,
     host_route_limit: Option<u32>,
     ipv6_networks: Vec<Ipv6Network>,
+    public_routes: Vec<PublicRoute>,
+}
+
+/// The route to a public address, whose next hop is the host.
+#[derive(Serialize)]
+struct PublicRoute {
+    vrf: String,
+    prefix: String,
+    host: String,
 }
 
 #[derive(Serialize)]
@@ -97,8 +107,21 @@ pub(super) fn base<'a>(
         password: password.as_ref().map(|password| password.reveal()),
         host_route_limit: config.host_route_limit,
         ipv6_networks: ipv6_networks(config, environment)?,
+        public_routes: public_routes(config),
         tenant_asn: config.routing.tenant_asn.map_or_else(|| "external".into(), |asn| asn.to_string()),
     })
+}
+
+fn public_routes(config: &NetworkConfig) -> Vec<PublicRoute> {
+    let mut routes = Vec::new();
+    for port in &config.ports {
+        let Some(host) = port.address else { continue };
+        for prefix in port.public_prefixes() {
+            let vrf = if config.is_fnn() { vrf_name(port) } else { "default".to_owned() };
+            routes.push(PublicRoute { vrf, prefix: prefix.to_string(), host: host.to_string() });
+        }
+    }
+    routes
 }
 
 /// Numbers the prefixes of one family.

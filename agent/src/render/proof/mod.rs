@@ -88,6 +88,7 @@ pub(super) fn keeps_walls(
     topology::segments_have_no_other_peers(root)?;
     vrfs.iter().try_for_each(|vrf| routes::vrf_has_only_its_routes(root, vrf))?;
     routes::nothing_crosses_vrfs(root, vrfs)?;
+    routes::public_addresses_lead_to_their_ports(root, config)?;
     let towards_host: Vec<&str> = names.iter().chain(svis.iter().flatten()).map(String::as_str).collect();
     routes::sessions_name_their_peers(root, &towards_host)?;
     topology::all_is_understood(root, &towards_host)?;

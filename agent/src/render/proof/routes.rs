@@ -97,6 +97,24 @@ pub(super) fn nothing_crosses_vrfs(root: &Node, vpcs: &[AllowedVrf]) -> Result<(
     Ok(())
 }
 
+/// Checks that no static route leads a public address past its port, and so past that port's security group.
+pub(super) fn public_addresses_lead_to_their_ports(root: &Node, config: &NetworkConfig) -> Result<(), String> {
+    for port in &config.ports {
+        for prefix in port.public_prefixes() {
+            for (name, vrf) in below(root, &["vrf"]) {
+                let Some(route) = vrf.get(["router", "static", &prefix.to_string()]) else { continue };
+                let by_distance = below(route, &["distance"]).flat_map(|(_, paths)| below(paths, &["via"]));
+                for (hop, _) in below(route, &["via"]).chain(by_distance) {
+                    if hop.parse().ok() != port.address && !["blackhole", "reject"].contains(&hop) {
+                        return Err(format!("VRF {name} routes the public address {prefix} to {hop}, not to its host"));
+                    }
+                }
+            }
+        }
+    }
+    Ok(())
+}
+
 /// Checks that the host has no EVPN session, and can announce only its anycast prefixes.
 pub(super) fn hosts_announce_only_their_prefixes(root: &Node, config: &NetworkConfig) -> Result<(), String> {
     let routed = config.virtualization == Virtualization::Fnn;

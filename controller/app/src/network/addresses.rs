@@ -119,7 +119,7 @@ pub(super) async fn give_addresses(
 }
 
 /// The lowest free addresses of `prefix`, as many as there are up to `count`. After a loss of data they are high ones.
-async fn free_addresses(
+pub(super) async fn free_addresses(
     tx: &mut Tx,
     prefix: IpNet,
     usable: &Usable,

@@ -11,7 +11,7 @@ use types::Timestamp;
 
 use super::{
     pools::next_number,
-    vpc::{check_free, renew_networks},
+    vpc::{check_free, number_prefixes, renew_networks},
     vpc_error::VpcError,
     vpc_holders::{hold, holder},
 };
@@ -40,6 +40,24 @@ pub async fn create_segment(
     let affected = with_peers(tx, vpc).await?;
     renew(tx, &affected, "a segment was added", now).await?;
     Ok(segment)
+}
+
+/// Adds prefixes like those that the VPC was created with.
+pub(crate) async fn add_prefixes(
+    tx: &mut Tx,
+    site: &SiteNetwork,
+    vpc: &Vpc,
+    prefixes: &[IpNet],
+    now: Timestamp,
+) -> Result<Vec<VpcPrefix>, VpcError> {
+    check_free(tx, site, vpc.virtualization, prefixes).await?;
+    let added = number_prefixes(tx, site, prefixes, site.route_target_numbers()).await?;
+    for prefix in &added {
+        tx.add_vpc_prefix(vpc.id, prefix, now).await?;
+    }
+    let affected = with_peers(tx, vpc).await?;
+    renew(tx, &affected, "a prefix was added", now).await?;
+    Ok(added)
 }
 
 /// Takes a segment out of all configurations, and releases it if no DPU can still have it. Otherwise returns why it is

@@ -1,6 +1,9 @@
 //! Gives a host a new network version when its DPUs have to open or close for the site's discovery image.
 
-use fleet::{HostRecord, Instance, network::admits_site_image};
+use fleet::{
+    HostRecord, Instance, VpcDns,
+    network::{admits_site_image, dns_vpc},
+};
 use store::{StoreError, Tx};
 use types::Timestamp;
 
@@ -18,13 +21,19 @@ pub(crate) async fn renew_for_site_image(tx: &mut Tx, before: &HostRecord, now: 
     Ok(())
 }
 
-/// True if the image needs an opening: in a security group, or on a primary DPU that the instance does not use.
+/// True if the image needs an opening: in a security group, or on a primary DPU that the instance does not use. It also
+/// needs the site's name servers in place of a VPC's.
 pub(crate) async fn shuts_out_site_image(tx: &mut Tx, instance: &Instance) -> Result<bool, StoreError> {
     const PRIMARY: u32 = 0;
     if instance.interfaces.is_empty() {
         return Ok(false);
     }
     if instance.own_group().is_some() || instance.interfaces.iter().all(|interface| interface.dpu_position != PRIMARY) {
+        return Ok(true);
+    }
+    if let Some(vpc) = dns_vpc(instance)
+        && tx.vpc_dns(vpc).await? != VpcDns::default()
+    {
         return Ok(true);
     }
     let ids = Vec::from_iter(instance.interfaces.iter().map(|interface| interface.vpc));

@@ -1,8 +1,8 @@
 //! Creates, peers and deletes VPCs, and allocates their numbers.
 
 use fleet::{
-    Instance, NumberPool, Used, Virtualization, Vpc, VpcId, VpcPrefix, VpcPrefixId,
-    network::{Claim, Claims, EXPOSED, Holder, SiteNetwork, overlap},
+    Instance, NumberPool, Used, Virtualization, Vpc, VpcDns, VpcId, VpcPrefix, VpcPrefixId,
+    network::{Claim, Claims, EXPOSED, Holder, SiteNetwork, dns_vpc, overlap},
 };
 use ipnet::IpNet;
 use store::{StoreError, Tx};
@@ -29,6 +29,22 @@ pub async fn create_vpc(
     prefixes: &[IpNet],
     now: Timestamp,
 ) -> Result<Vpc, VpcError> {
+    let vpc = plan_vpc(tx, site, name, tenant, virtualization, prefixes, now).await?;
+    tx.ensure_tenant(tenant, now).await?;
+    tx.add_vpc(&vpc).await?;
+    Ok(vpc)
+}
+
+/// Returns the VPC that [`create_vpc`] would store. The caller stores it in the same transaction.
+pub(crate) async fn plan_vpc(
+    tx: &mut Tx,
+    site: &SiteNetwork,
+    name: &str,
+    tenant: &str,
+    virtualization: Virtualization,
+    prefixes: &[IpNet],
+    now: Timestamp,
+) -> Result<Vpc, VpcError> {
     if virtualization == Virtualization::Fnn && site.routed.is_none() {
         return Err(VpcError::NotRouted(name.to_owned()));
     }
@@ -36,6 +52,29 @@ pub async fn create_vpc(
     let mut vnis = site.route_target_numbers();
     let vni = next_number(tx, NumberPool::Vni, &site.vnis, &vnis).await?;
     vnis.push(vni);
+    let segments = number_prefixes(tx, site, prefixes, vnis).await?;
+    Ok(Vpc {
+        id: VpcId::random(),
+        name: name.to_owned(),
+        tenant: tenant.to_owned(),
+        virtualization,
+        vni,
+        prefixes: segments,
+        security_group: None,
+        routing_profile: None,
+        source_check: true,
+        peers: Vec::new(),
+        created_at: now,
+    })
+}
+
+/// Pairs IPv4 and IPv6 prefixes as [`create_vpc`] says, and gives each pair a free VNI that is not among `vnis`.
+pub(super) async fn number_prefixes(
+    tx: &mut Tx,
+    site: &SiteNetwork,
+    prefixes: &[IpNet],
+    mut vnis: Vec<u32>,
+) -> Result<Vec<VpcPrefix>, VpcError> {
     let mut segments: Vec<VpcPrefix> = Vec::new();
     for prefix in prefixes {
         if let (IpNet::V6(_), Some(segment)) = (prefix, segments.last_mut())
@@ -56,22 +95,7 @@ pub async fn create_vpc(
         vnis.push(segment.vni);
         segments.push(segment);
     }
-    let vpc = Vpc {
-        id: VpcId::random(),
-        name: name.to_owned(),
-        tenant: tenant.to_owned(),
-        virtualization,
-        vni,
-        prefixes: segments,
-        security_group: None,
-        routing_profile: None,
-        source_check: true,
-        peers: Vec::new(),
-        created_at: now,
-    };
-    tx.ensure_tenant(tenant, now).await?;
-    tx.add_vpc(&vpc).await?;
-    Ok(vpc)
+    Ok(segments)
 }
 
 /// The first free /24 in the IPv4 ones of these blocks, or a whole block that is smaller.
@@ -138,6 +162,14 @@ pub async fn set_source_check(tx: &mut Tx, vpc: &Vpc, is_on: bool, now: Timestam
     let mut instances = tx.instances_using(Used::Vpc(vpc.id)).await?;
     instances.retain(|instance| instance.interfaces.iter().any(|has| has.vpc == vpc.id));
     renew_networks(tx, now, instances, "its VPC's check of source addresses was changed").await
+}
+
+/// Replaces a VPC's name servers and domain. The networks of the instances that get them get new versions.
+pub(crate) async fn set_dns(tx: &mut Tx, vpc: &Vpc, dns: &VpcDns, now: Timestamp) -> Result<(), StoreError> {
+    tx.put_vpc_dns(vpc.id, dns).await?;
+    let mut instances = tx.instances_using(Used::Vpc(vpc.id)).await?;
+    instances.retain(|instance| dns_vpc(instance) == Some(vpc.id));
+    renew_networks(tx, now, instances, "its VPC's name servers or domain were changed").await
 }
 
 /// Who changes networks of the site, in the history of instances.

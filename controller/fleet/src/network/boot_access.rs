@@ -58,7 +58,7 @@ pub fn relay_boots(response: &mut forge::ManagedHostNetworkConfigResponse, rules
 }
 
 /// The image that the site's installer has to download at its tenant's request.
-fn image_being_installed(record: &HostRecord) -> Option<ImageUrl> {
+pub(super) fn image_being_installed(record: &HostRecord) -> Option<ImageUrl> {
     record.installation().filter(|installation| installation.requested && installation.is_unfinished())?;
     let instance = record.instance.as_ref().filter(|instance| instance.deletion_requested_at.is_none())?;
     ImageUrl::parse(&instance.image()?.url).ok()

@@ -252,6 +252,7 @@ fn tenant_interface(
         source_check: vpc.source_check,
         boot_service_url: String::new(),
         own_source_only: false,
+        public_addresses: Vec::new(),
         internal_uuid: Some(common::Uuid { value: interface.internal_uuid.to_string() }),
     })
 }

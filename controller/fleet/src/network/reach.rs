@@ -12,6 +12,7 @@ use traffic::{NEIGHBOR_DISCOVERY, Packet, Protocol, metadata_service};
 use super::{
     link::host_sides,
     port_group::{PortGroup, SiteImage},
+    public_addresses::{public_addresses, public_port},
     settings::{Isolation, RoutingProfile, SiteNetwork},
     walls::address_in,
 };
@@ -83,6 +84,9 @@ pub struct HostPort<'a> {
     group: Option<PortGroup<'a>>,
     /// It is taken as connected to its tenant's network.
     is_assumed_up: bool,
+    public_addresses: Vec<IpAddr>,
+    /// No port may send from another's address in these.
+    public_pools: Vec<IpNet>,
 }
 
 impl<'a> HostPort<'a> {
@@ -98,7 +102,11 @@ impl<'a> HostPort<'a> {
             let vpc = *vpcs.iter().find(|vpc| vpc.id == interface.vpc)?;
             let peers = vpcs.iter().copied().filter(|other| vpc.peers.contains(&other.id)).collect();
             let group = PortGroup::of(site, instance, vpc, groups, SiteImage::of(instance, &record.requests));
-            Some(Self { site, record, interface, vpc, peers, group, is_assumed_up: false })
+            let mut port = Self { peers, group, is_assumed_up: false, ..Self::bare(site, record, interface, vpc) };
+            if public_port(&instance.interfaces) == Some(interface) {
+                port.public_addresses = public_addresses(record).into_iter().map(IpAddr::from).collect();
+            }
+            Some(port)
         };
         let Some(instance) = &record.instance else { return Vec::new() };
         instance.interfaces.iter().filter_map(|interface| port(instance, interface)).collect()
@@ -111,7 +119,17 @@ impl<'a> HostPort<'a> {
         interface: &'a InstanceInterface,
         vpc: &'a Vpc,
     ) -> Self {
-        Self { site, record, interface, vpc, peers: Vec::new(), group: None, is_assumed_up: true }
+        Self {
+            site,
+            record,
+            interface,
+            vpc,
+            peers: Vec::new(),
+            group: None,
+            is_assumed_up: true,
+            public_addresses: Vec::new(),
+            public_pools: Vec::new(),
+        }
     }
 
     /// Returns the port with `other` among its peers, if their VPCs are peered.
@@ -127,6 +145,23 @@ impl<'a> HostPort<'a> {
             group.for_site_image.extend_from_slice(rules);
         }
         self
+    }
+
+    /// Returns the port on a site with these pools of public addresses.
+    #[must_use]
+    pub fn with_public_pools(mut self, pools: &[IpNet]) -> Self {
+        self.public_pools = pools.to_vec();
+        self
+    }
+
+    /// Returns true if this public address is routed to the port.
+    #[must_use]
+    pub fn has_public_address(&self, address: IpAddr) -> bool {
+        self.public_addresses.contains(&address)
+    }
+
+    fn is_in_public_pool(&self, address: IpAddr) -> bool {
+        self.public_pools.iter().any(|pool| pool.contains(&address))
     }
 
     /// Its address of a family.
@@ -174,6 +209,15 @@ impl<'a> HostPort<'a> {
     }
 
     fn forged(&self, packet: &Packet) -> Option<Verdict> {
+        if self.has_public_address(packet.source) {
+            return None;
+        }
+        if self.is_in_public_pool(packet.source) {
+            return Some(deny(
+                Layer::Walls,
+                format!("the public address {} is not attached to this port", packet.source),
+            ));
+        }
         let of_vpc = self.site.profile_of(self.vpc).map_or(&[][..], |profile| &profile.anycast_prefixes);
         let anycast = match &self.interface.anycast_prefixes {
             _ if packet.source.is_ipv4() && !of_vpc.iter().any(|prefix| prefix.addr().is_ipv4()) => {
@@ -357,7 +401,9 @@ pub enum Destination<'a> {
 impl<'a> Destination<'a> {
     /// Who has an address, among ports and all VPCs of the site.
     pub fn of(address: IpAddr, ports: &'a [HostPort<'a>], mut vpcs: impl Iterator<Item = &'a Vpc>) -> Self {
-        let port = ports.iter().find(|port| port.address(address.is_ipv6()) == Some(address)).map(Self::Port);
+        let has_it =
+            |port: &&HostPort<'_>| port.address(address.is_ipv6()) == Some(address) || port.has_public_address(address);
+        let port = ports.iter().find(has_it).map(Self::Port);
         port.or_else(|| vpcs.find(|vpc| has(vpc, address)).map(Self::Vpc)).unwrap_or(Self::Elsewhere)
     }
 }
@@ -385,8 +431,13 @@ fn travel(from: &HostPort<'_>, to: Destination<'_>, packet: &Packet, is_reply: b
         return sent;
     }
     let (port, vpc) = match to {
+        // The underlay has the route to a public address, whatever its VPC's profile says.
+        Destination::Port(port) if port.has_public_address(packet.destination) => (Some(port), None),
         Destination::Port(port) => (Some(port), Some(port.vpc)),
         Destination::Vpc(vpc) => (None, Some(vpc)),
+        Destination::Elsewhere if from.is_in_public_pool(packet.destination) => {
+            return deny(Layer::Routes, format!("the public address {} is attached to no server", packet.destination));
+        }
         Destination::Elsewhere => (None, None),
     };
     if let Some(reason) = from.without_route(vpc, packet.destination) {

@@ -1,6 +1,6 @@
 //! VPCs and their prefixes.
 
-use std::{fmt, str::FromStr};
+use std::{fmt, net::IpAddr, str::FromStr};
 
 use ipnet::IpNet;
 use serde::Serialize;
@@ -52,6 +52,16 @@ pub struct VpcPrefix {
     pub name: Option<String>,
     /// Whether it is kept only until no DPU has it in its configuration.
     pub deleted: bool,
+}
+
+/// What the hosts of a VPC get by DHCP in place of the site's settings. The default replaces nothing.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct VpcDns {
+    /// Hosts ask these in this order.
+    pub nameservers: Vec<IpAddr>,
+    /// The names of hosts end in this.
+    pub domain: Option<String>,
 }
 
 /// How DPUs implement a VPC.

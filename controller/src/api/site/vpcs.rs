@@ -32,6 +32,7 @@ pub(super) fn peered_vpc_to_proto((vpc, mut peers): (Vpc, Vec<String>)) -> site:
                 ipv6_prefix: prefix.ipv6.map(|ipv6| ipv6.to_string()).unwrap_or_default(),
             })
             .collect(),
+        ..Default::default()
     }
 }
 

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeSet, HashMap};
 
-use fleet::{NumberPool, Vpc, VpcId, VpcPrefix, VpcPrefixId};
+use fleet::{NumberPool, Vpc, VpcDns, VpcId, VpcPrefix, VpcPrefixId};
 use sqlx::{AssertSqlSafe, any::AnyRow};
 
 use crate::{
@@ -225,6 +225,7 @@ impl Tx {
             self.release_numbers(&prefix.id.to_string()).await?;
         }
         self.release_numbers(&vpc.id.to_string()).await?;
+        self.put_vpc_dns(vpc.id, &VpcDns::default()).await?;
         let id = vpc.id.to_string();
         let statements = [
             "DELETE FROM vpc_holders WHERE vpc_id = $1",

@@ -171,7 +171,7 @@ async fn a_vpc_has_the_routing_profile_that_it_names(database: &Database) {
             prefixes: vec!["192.0.2.0/24".into()],
             virtualization: virtualization.into(),
             routing_profile: profile.into(),
-            no_source_check: false,
+            ..Default::default()
         };
         assert_eq!(site.operators.create_vpc(Request::new(request)).await.is_ok(), works, "{virtualization} {profile}");
     }

@@ -1,6 +1,6 @@
 //! What travels beside an installer's task and reports. Older images and controllers skip these keys.
 
-use std::fmt;
+use std::{fmt, net::Ipv4Addr};
 
 use serde::{Deserialize, Serialize};
 
@@ -73,6 +73,9 @@ pub struct Seed {
     pub user_data: Option<String>,
     /// The instance's physical ports. The one that the host has booted from is configured for IPv4 in any case.
     pub ports: Vec<Port>,
+    /// The port that the host has booted from gets these beside its lease.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub public_addresses: Vec<Ipv4Addr>,
 }
 
 /// Omits the user data.

@@ -81,6 +81,7 @@ fn has_no_command(setting: &[&str]) -> bool {
             | [.., "prefix-limits", "inbound", "reestablish-wait", _]
             | ["address-family", "ipv4-unicast" | "ipv6-unicast", "enable", "on"]
             | ["address-family", _, "route-import", "from-vrf", "enable", "on"]
+            | ["address-family", _, "redistribute", _, "route-map", _]
             // FRR 8 cannot combine it with other targets.
             | ["route-import", "from-evpn", "route-target", "auto"]
     )
@@ -110,6 +111,11 @@ fn translate<'a>(setting: &[&'a str], own: &Tree) -> Option<(Stage, Option<&'a s
         ["address-family", EVPN, "enable", "on"] => Some((Stage::Vnis, Some(EVPN), "advertise-all-vni".into())),
         ["address-family", family, "route-export", "to-evpn", "enable", "on"] => {
             in_family(EVPN, format!("advertise {}", family.replace('-', " ")))
+        }
+        ["address-family", family, "redistribute", source @ ("connected" | "static"), "enable", "on"] => {
+            let map = own.text(&["address-family", family, "redistribute", source, "route-map"]);
+            let filter = map.map(|name| format!(" route-map {name}")).unwrap_or_default();
+            in_family(family, format!("redistribute {source}{filter}"))
         }
         ["address-family", family, ref rest @ ..] => in_family(family, of_family(rest)?),
         ["route-export", "to-evpn", "route-target", target] => in_family(EVPN, format!("route-target export {target}")),
@@ -158,7 +164,6 @@ fn of_family(setting: &[&str]) -> Option<String> {
     Some(match setting {
         ["network", prefix] => format!("network {prefix}"),
         ["multipaths", "ebgp", paths] => format!("maximum-paths {paths}"),
-        ["redistribute", source @ ("connected" | "static"), "enable", "on"] => format!("redistribute {source}"),
         ["route-import", "from-vrf", "list", vrf] => format!("import vrf {vrf}"),
         ["route-import", "from-vrf", "route-map", name] => format!("import vrf route-map {name}"),
         _ => return None,

@@ -6,6 +6,7 @@
 mod acl;
 mod bgp;
 mod links;
+mod route_edits;
 mod routing;
 #[cfg(test)]
 mod tests;

@@ -43,10 +43,12 @@ pub(super) fn check(losses: &mut Losses<'_>, config: &NetworkConfig, uplinks: &[
         if config.bridged_vni(port).is_some() {
             routes.segment(port);
         }
-        match vrfs.iter().find(|vrf| vrf.name == vrf_name(port)) {
+        let vrf = vrfs.iter().find(|vrf| vrf.name == vrf_name(port));
+        match vrf {
             Some(vrf) => routes.routed_port(port, vrf),
             None => routes.bridged_port(port),
         }
+        routes.public_addresses(port, vrf);
     }
     routes.intercepting_gateway(vrfs);
 }
@@ -115,6 +117,25 @@ impl<'a> Routes<'_, 'a> {
         }
         for host in port.addresses() {
             self.routed_anycast(port, vrf, host);
+        }
+    }
+
+    /// Follows the route to each public address of a port to the switches. A bridged port has no `vrf`.
+    fn public_addresses(&mut self, port: &Port, vrf: Option<&AllowedVrf>) {
+        let Some(host) = port.address else { return };
+        for prefix in port.public_prefixes() {
+            self.losses.about(&format!("to the public address {}", prefix.addr()));
+            let via = format!("via {host} type = ipv4-address");
+            let route = self.static_route(vrf.map_or("default", |vrf| &vrf.name), &prefix.to_string(), prefix, &via);
+            match vrf {
+                Some(vrf) => {
+                    // FRR 8 leaks a redistributed route to another VRF, but none that `network` names.
+                    let family = format!("vrf {} router bgp address-family ipv4-unicast", vrf.name);
+                    self.losses.forbid(&family, &format!("network {prefix}"));
+                    self.leak_to_underlay(vrf, route);
+                }
+                None => self.announce_to_switches(route),
+            }
         }
     }
 

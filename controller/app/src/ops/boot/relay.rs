@@ -219,7 +219,9 @@ impl Operations {
         };
         let hardware = self.store.read().await?.hardware(&record.host.id).await?.unwrap_or_default();
         let network = self.active_network().ok();
-        let site = Circumstances { network: network.as_deref(), inventory: hardware.inventory.as_ref() };
+        let cache = self.store.cached().await?;
+        let dns = fleet::network::dns_vpc(instance).map(|vpc| cache.dns_of(vpc)).unwrap_or_default();
+        let site = Circumstances { network: network.as_deref(), inventory: hardware.inventory.as_ref(), dns };
         match install_order(record, (instance, image), unfinished.attempt, &site) {
             Ok(order) => Ok(order),
             Err(detail) => {

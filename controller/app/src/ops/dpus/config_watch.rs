@@ -77,7 +77,7 @@ impl Operations {
         }
         let networks = cache.networks();
         let (networks_revision, encode) =
-            self.config_encoder(&record, dpu, &networks, true).map_err(|_| Refusal::Incomplete)?;
+            self.config_encoder(cache, &record, dpu, &networks, true).map_err(|_| Refusal::Incomplete)?;
         let digest = ConfigDigest::of(&encode());
         Ok(ConfigState { tag: config_tag((revision, networks_revision)), digest })
     }

@@ -1,8 +1,8 @@
 //! What the installer is told beside its image's URL: the disk, and the content of the config drive.
 
 use fleet::{
-    HostRecord, Instance, InstanceInterface, PortFunction, disk_label_choice,
-    network::{SiteNetwork, tenant_fqdn},
+    HostRecord, Instance, InstanceInterface, PortFunction, VpcDns, disk_label_choice,
+    network::{SiteNetwork, public_addresses, tenant_fqdn},
 };
 use proto::{
     forge::DiskImage,
@@ -25,6 +25,7 @@ pub(super) fn disk_choice(record: &HostRecord, image: &DiskImage) -> Result<Opti
 pub(in crate::ops) struct Circumstances<'a> {
     pub(in crate::ops) network: Option<&'a SiteNetwork>,
     pub(in crate::ops) inventory: Option<&'a Inventory>,
+    pub(in crate::ops) dns: VpcDns,
 }
 
 /// The order to install an instance's image. Pure.
@@ -62,9 +63,10 @@ fn seed(record: &HostRecord, instance: &Instance, site: &Circumstances<'_>) -> S
     let boot = physical.iter().find(|one| one.dpu_position == 0);
     let named = instance.config.tenant.as_ref().and_then(|tenant| tenant.hostname.clone());
     seed.hostname = named.filter(|name| !name.is_empty()).unwrap_or_else(|| match site.network.zip(boot) {
-        Some((network, boot)) => tenant_fqdn(network, instance, boot),
+        Some((network, boot)) => site.dns.rename(&tenant_fqdn(network, instance, boot)),
         None => record.host.name.clone(),
     });
+    seed.public_addresses = public_addresses(record);
     seed.ports = ports(record, &physical, site.inventory.map_or(&[], |inventory| &inventory.nics));
     seed
 }

@@ -39,7 +39,7 @@ impl Operations {
             return Err(invalid("destination", "must be a unicast address outside the host"));
         }
         let receiver = match address {
-            Some(address) => cache.holder_of(address),
+            Some(address) => cache.holder_of(address).or_else(|| cache.host_of_public_address(address)),
             None => Some(host_of(&cache, "destination", &request.destination)?),
         };
         let ipv6 = address.or(source).map_or(request.ipv6, |address| address.is_ipv6());
@@ -61,7 +61,8 @@ impl Operations {
                 let opened =
                     self.boot_service().map(|boot| boot_rules(settings, record, boot.url())).unwrap_or_default();
                 let ports = HostPort::all_of(settings, record, &vpcs, &groups);
-                ports.into_iter().map(|port| port.with_boot_rules(&opened)).collect()
+                let pools = Vec::from_iter(config.servers.public_pools.prefixes().map(|(_, prefix)| prefix.into()));
+                ports.into_iter().map(|port| port.with_boot_rules(&opened).with_public_pools(&pools)).collect()
             });
         let lacks = |record: &HostRecord| {
             let family = if ipv6 { "IPv6" } else { "IPv4" };
@@ -72,7 +73,9 @@ impl Operations {
         // Of several interfaces, the one with the source address, else the first two that share a VPC or a peering.
         let own = senders.iter().filter_map(|from| Some((from, from.address(ipv6)?)));
         let pairs = own.flat_map(|(from, own)| destinations.iter().map(move |to| (from, own, *to)));
-        let chosen = pairs.min_by_key(|(from, own, to)| (Some(*own) != source, !from.is_near(*to)));
+        let has_source =
+            |from: &HostPort<'_>, own| source.is_some_and(|source| source == own || from.has_public_address(source));
+        let chosen = pairs.min_by_key(|(from, own, to)| (!has_source(from, *own), !from.is_near(*to)));
         let Some((from, own, destination)) = chosen else {
             return Err(lacks(receiver.as_ref().filter(|_| destinations.is_empty()).unwrap_or(&sender)));
         };
@@ -81,8 +84,13 @@ impl Operations {
         let Verdict { permitted, layer, reason } = reach(from, to, &packet);
         let back = permitted.then(|| reach_back(from, to, &packet));
         let is_answered = matches!(to, Destination::Elsewhere) && back.as_ref().is_some_and(|back| back.permitted);
+        let needs_route_back = is_answered && !from.has_public_address(packet.source);
         Ok(site::Reach {
-            replies_need: from.replies_need(destination).filter(|_| is_answered).unwrap_or_default(),
+            replies_need: if needs_route_back {
+                from.replies_need(destination).unwrap_or_default()
+            } else {
+                String::new()
+            },
             permitted,
             layer: layer.as_str().to_owned(),
             reason,

@@ -1,6 +1,7 @@
 //! The calls on VPCs, segments and addresses.
 
-use app::ops::Page;
+use app::ops::{Caller, OpError, Page};
+use fleet::Vpc;
 use proto::site;
 use tonic::{Request, Response};
 
@@ -20,10 +21,19 @@ pub(super) async fn create_vpc(
 ) -> SiteResult<site::Vpc> {
     let (caller, request) = service.split(request);
     let warning = service.ops.new_tenant_warning(&caller, &request.tenant_organization_id);
-    warned(
-        warning,
-        respond(service.ops.create_vpc(&caller, &request).await.map(|vpc| peered_vpc_to_proto((vpc, Vec::new())))),
-    )
+    let created = async {
+        let vpc = service.ops.create_vpc(&caller, &request).await?;
+        whole_vpc(service, &caller, vpc, Vec::new()).await
+    };
+    warned(warning, respond(created.await))
+}
+
+/// Returns all that the API shows of a VPC. `peers` are the names of those that the caller sees.
+async fn whole_vpc(service: &SiteService, caller: &Caller, vpc: Vpc, peers: Vec<String>) -> Result<site::Vpc, OpError> {
+    let mut shown = peered_vpc_to_proto((vpc.clone(), peers));
+    shown.foreign_peers = service.ops.foreign_peers(caller, &vpc).await?;
+    service.ops.show_vpc_dns(&vpc, &mut shown).await?;
+    Ok(shown)
 }
 
 pub(super) async fn list_vpcs(
@@ -31,17 +41,29 @@ pub(super) async fn list_vpcs(
     request: Request<site::ListVpcsRequest>,
 ) -> SiteResult<site::ListVpcsResponse> {
     let (caller, request) = service.split(request);
-    let page =
-        service.ops.vpcs(&caller, &request.tenant, Page::new("vpcs", &request.page_token, request.page_size)).await;
-    respond(page.map(|(vpcs, next_page_token)| site::ListVpcsResponse {
-        vpcs: vpcs.into_iter().map(peered_vpc_to_proto).collect(),
-        next_page_token,
-    }))
+    let page = Page::new("vpcs", &request.page_token, request.page_size);
+    let (listed, next_page_token) = service.ops.vpcs(&caller, &request.tenant, page).await.map_err(site_status)?;
+    let mut vpcs = Vec::new();
+    for (vpc, peers) in listed {
+        vpcs.push(whole_vpc(service, &caller, vpc, peers).await.map_err(site_status)?);
+    }
+    Ok(Response::new(site::ListVpcsResponse { vpcs, next_page_token }))
 }
 
 pub(super) async fn get_vpc(service: &SiteService, request: Request<site::VpcRef>) -> SiteResult<site::Vpc> {
     let (caller, request) = service.split(request);
-    respond(service.ops.vpc(&caller, &request.vpc).await.map(peered_vpc_to_proto))
+    let (vpc, peers) = service.ops.vpc(&caller, &request.vpc).await.map_err(site_status)?;
+    respond(whole_vpc(service, &caller, vpc, peers).await)
+}
+
+pub(super) async fn update_vpc(
+    service: &SiteService,
+    request: Request<site::UpdateVpcRequest>,
+) -> SiteResult<site::Vpc> {
+    let (caller, request) = service.split(request);
+    let id = service.ops.update_vpc(&caller, &request).await.map_err(site_status)?;
+    let (vpc, peers) = service.ops.vpc(&caller, &id.to_string()).await.map_err(site_status)?;
+    respond(whole_vpc(service, &caller, vpc, peers).await)
 }
 
 pub(super) async fn delete_vpc(service: &SiteService, request: Request<site::DeleteVpcRequest>) -> SiteResult<()> {
