@@ -169,6 +169,8 @@ async fn open_site(registry: &mut Registry, sources: &Sources) -> Result<()> {
     sources.capacity.register(registry).await;
     calls.register(registry);
     sources.lanes.register(registry);
+    let help = "Changes that wait for their turn at the database";
+    registry.register("database_writers_queued", help, gauge(store.queued_writers() as u64));
     sources.boot.register(registry);
     if let Some(notifier) = &sources.notifier {
         notifier.register(registry);

@@ -99,6 +99,12 @@ impl Store {
         &self.load
     }
 
+    /// Returns how many writers have a place in the queue, and wait for their turns.
+    #[must_use]
+    pub fn queued_writers(&self) -> usize {
+        self.places.queued()
+    }
+
     /// Whether writes succeed.
     pub fn writing(&self) -> &Writing {
         &self.writing

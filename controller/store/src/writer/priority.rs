@@ -15,7 +15,7 @@ const PLACES_OF_CLASS: usize = 16;
 /// The places of all tenants together. Each has one at most, so they take turns.
 const PLACES_OF_TENANTS: usize = 4;
 /// A writer lets cut-offs pass so many times, so that a long series of them does not stop the site.
-const MAX_TIMES_PASSED: usize = 3;
+const MAX_TIMES_PASSED: usize = 50;
 
 tokio::task_local! {
     static CURRENT: Priority;
@@ -58,6 +58,8 @@ pub(crate) struct Places {
     by_tenant: Mutex<HashMap<Arc<str>, Arc<Semaphore>>>,
     /// Each cut-off that waits has a clone.
     cut_offs: Arc<()>,
+    /// Each writer in the queue has a clone.
+    queued: Arc<()>,
 }
 
 /// A place in the queue, until it is dropped.
@@ -75,6 +77,7 @@ impl Default for Places {
             tenants: Arc::new(Semaphore::new(PLACES_OF_TENANTS)),
             by_tenant: Mutex::default(),
             cut_offs: Arc::default(),
+            queued: Arc::default(),
         }
     }
 }
@@ -99,6 +102,7 @@ impl Places {
 
     /// Waits for the turn of a place.
     pub(super) async fn turn<T>(&self, place: Place, queue: &Arc<tokio::sync::Mutex<T>>) -> OwnedMutexGuard<T> {
+        let _queued = Arc::clone(&self.queued);
         let mut times_passed = 0;
         loop {
             let turn = Arc::clone(queue).lock_owned().await;
@@ -108,6 +112,10 @@ impl Places {
             }
             times_passed += 1;
         }
+    }
+
+    pub(super) fn queued(&self) -> usize {
+        Arc::strong_count(&self.queued) - 1
     }
 
     fn of_tenant(&self, name: Arc<str>) -> Arc<Semaphore> {
@@ -145,8 +153,10 @@ mod tests {
             }));
             arrived.await.unwrap();
         }
+        assert_eq!(places.queued(), std::collections::BTreeSet::from_iter(arrivals).len());
         drop(first);
         writers.join_all().await;
+        assert_eq!(places.queued(), 0);
         queue.lock().await.clone()
     }
 

@@ -20,7 +20,7 @@ use store::Store;
 use tonic::Status;
 
 use super::{
-    queue::Queue,
+    queue::{Queue, earned_time},
     stream::{NotificationStream, Streams, lock},
 };
 use crate::access::Admission;
@@ -71,7 +71,7 @@ impl Notifier {
         self.notify_urgent(&cache, &changed.urgent);
         let mut queue = lock(queue);
         queue.add(changed.narrow, if all_changed { streams.dpus() } else { changed.wide });
-        queue.turn(elapsed, |dpu| {
+        queue.turn(earned_time(elapsed, store.queued_writers()), |dpu| {
             // With large configurations a turn takes long, and a quarantine does not wait for its end.
             self.notify_urgent(&cache, &cache.take_urgent_dpus());
             self.notify_if_changed(&cache, dpu)

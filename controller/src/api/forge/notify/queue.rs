@@ -17,6 +17,17 @@ const MAX_NARROW_IN_ROW: usize = 7;
 /// Limit for the comparisons of one turn, during which no further narrow change is queued.
 const MAX_COMPARISONS: usize = 1_000;
 
+/// With more writers in its queue, the database is behind.
+const MAX_QUEUED_WRITERS: usize = 30;
+/// The rate is then divided by this.
+const SLOWDOWN: u32 = 50;
+
+/// Returns how much of `elapsed` counts for the rate limit. Each notified DPU reports, and does not hear of a quarantine
+/// while its report waits. So DPUs are notified only as fast as their reports are stored.
+pub(super) fn earned_time(elapsed: Duration, queued_writers: usize) -> Duration {
+    if queued_writers > MAX_QUEUED_WRITERS { elapsed / SLOWDOWN } else { elapsed }
+}
+
 /// DPUs in the order of their arrival, each once.
 #[derive(Debug, Default)]
 struct Fifo {
@@ -122,6 +133,16 @@ mod tests {
         let mut queue = Queue::new(NonZeroU32::new(100).unwrap());
         queue.add(dpus(1..100), dpus(200..202));
         assert_eq!(notified(&mut queue, 100), [dpus(1..8), dpus(200..201), dpus(8..10)].concat());
+    }
+
+    #[test]
+    fn a_database_that_is_behind_slows_notifications_down_but_does_not_stop_them() {
+        for (queued_writers, sent) in [(0, 100), (1_000, 2)] {
+            let mut queue = Queue::new(NonZeroU32::new(2_000).unwrap());
+            queue.add(Vec::new(), dpus(1..201));
+            queue.turn(earned_time(Duration::from_millis(50), queued_writers), |_| true);
+            assert_eq!(queue.waiting(), 200 - sent);
+        }
     }
 
     #[test]
