@@ -27,7 +27,7 @@ use self::{
     view::View,
 };
 use crate::{
-    connect::{Controller, heeded},
+    connect::{Controller, heeded_except},
     events::seconds,
     extension_service,
     failure::Failure,
@@ -39,7 +39,7 @@ pub(crate) use crate::question::{Consent, ask};
 pub(crate) use app::checksum::Sum;
 pub(crate) use consent::Target;
 pub(crate) use lookup::names_of;
-pub(crate) use os::{checksum, keys_of, read_user_data};
+pub(crate) use os::{checksum, disk, keys_of, read_image_ca, read_user_data};
 
 #[derive(clap::Subcommand)]
 pub(crate) enum InstanceCommand {
@@ -341,7 +341,8 @@ impl Create {
             ..Default::default()
         };
         let failure = controller.failure();
-        controller.forge.allocate_instance(request).await.map(heeded).map_err(failure)
+        let response = controller.forge.allocate_instance(request).await.map_err(failure)?;
+        Ok(heeded_except(response, self.os.image_doubt().as_deref()))
     }
 }
 

@@ -1,5 +1,6 @@
 //! Refused calls as HTTP responses. For the layers around all services.
 
+use app::ops::Caller;
 use tonic::{Status, codegen::http};
 
 /// NICo's agent reinstalls itself if this call fails with any status but INTERNAL.
@@ -11,6 +12,16 @@ pub(crate) fn refuse<A: Default>(path: &str, refusal: Status) -> http::Response<
     match path {
         UPGRADE_CHECK => Status::internal(refusal.message()).into_http(),
         _ => refusal.into_http(),
+    }
+}
+
+/// Rewrites the message of an error, so that it has the names that the caller has given, and not the stored ones.
+pub(super) fn use_own_names<A>(caller: &Caller, response: &mut http::Response<A>) {
+    if caller.tenant().is_some()
+        && let Some(status) = Status::from_header_map(response.headers())
+    {
+        // This fails only for a text that is no header's value, and messages are percent-encoded.
+        let _ = Status::new(status.code(), caller.in_own_names(status.message())).add_header(response.headers_mut());
     }
 }
 

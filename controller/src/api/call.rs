@@ -7,6 +7,8 @@ use fleet::SiteCache;
 use store::StoreError;
 use tonic::{Code, Request, Response, Status, metadata::MetadataValue};
 
+use crate::listen::{general_reason, with_reason};
+
 /// A service, whose requests have callers.
 pub(super) trait Callers {
     /// The role for a request that has passed no gatekeeper. In a running controller it permits nothing.
@@ -56,13 +58,7 @@ pub(super) fn warned<T>(warning: Option<String>, answer: Result<Response<T>, Sta
 
 /// Returns the status for a call on tenants or servers, with its reason and its field.
 pub(super) fn reasoned_status(refusal: DetailedError) -> Status {
-    let code = code(refusal.error(), Code::NotFound);
-    let reason = match refusal.error() {
-        OpError::Because { reason, .. } => *reason,
-        _ => general_reason(code).as_str(),
-    };
-    let mut status = Status::new(code, refusal.to_string());
-    status.metadata_mut().insert(proto::ERROR_REASON, MetadataValue::from_static(reason));
+    let mut status = status_of(refusal.error(), Code::NotFound);
     // Clients get only the names of top-level fields. A path such as `rules[1].source` is in the message alone.
     if let Some(field) = refusal.field()
         && !field.contains(['.', '['])
@@ -73,28 +69,33 @@ pub(super) fn reasoned_status(refusal: DetailedError) -> Status {
     status
 }
 
-/// Returns the reason for a refusal whose operation has given none.
-fn general_reason(code: Code) -> Reason {
-    match code {
-        Code::InvalidArgument => Reason::Invalid,
-        Code::NotFound => Reason::NotFound,
-        Code::PermissionDenied => Reason::Forbidden,
-        Code::ResourceExhausted => Reason::LimitReached,
-        Code::Aborted | Code::Unavailable => Reason::TryAgain,
-        Code::Internal => Reason::Internal,
-        _ => Reason::Refused,
-    }
+/// Returns the status for an error, with its reason. `missing` is the code for a row that the store misses.
+fn status_of(error: &OpError, missing: Code) -> Status {
+    let code = code(error, missing);
+    with_reason(Status::new(code, error.to_string()), reason_of(error, code))
+}
+
+/// Returns the reason that the operation has given, or else the one for the error's kind.
+fn reason_of(error: &OpError, code: Code) -> &'static str {
+    let reason = match error {
+        OpError::Because { reason, .. } => return reason,
+        OpError::InBatch { error, .. } => return reason_of(error, code),
+        OpError::Exhausted(_) => Reason::LimitReached,
+        OpError::Store(StoreError::Paused) => Reason::TryAgain,
+        _ => general_reason(code),
+    };
+    reason.as_str()
 }
 
 /// The status for agents and tenants. A row that the store misses is never `NOT_FOUND`: a DPU that gets it isolates its
 /// host, so only an operation that has looked for the DPU may return it.
 pub(super) fn forge_status(error: OpError) -> Status {
-    Status::new(code(&error, Code::FailedPrecondition), error.to_string())
+    status_of(&error, Code::FailedPrecondition)
 }
 
 /// The status for operators.
 pub(crate) fn site_status(error: OpError) -> Status {
-    Status::new(code(&error, Code::NotFound), error.to_string())
+    status_of(&error, Code::NotFound)
 }
 
 /// Also logs failures of the database. `missing` is the code for a row that the store misses.

@@ -16,6 +16,7 @@ use tower::{Service, ServiceExt as _};
 use super::{
     http_api::{self, HttpHandler},
     long_errors::with_short_error,
+    reasons::with_general_reason,
     stream::Connection,
 };
 
@@ -63,7 +64,7 @@ pub(crate) async fn serve_grpc<S>(
             Either::Right(async {
                 let answer =
                     answer.await.unwrap_or_else(|_| Ok(Status::cancelled("the call has taken too long").into_http()));
-                answer.map(with_short_error)
+                answer.map(with_short_error).map(with_general_reason)
             })
         });
         // Not within an async block, which would have room for it twice.

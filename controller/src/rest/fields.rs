@@ -55,15 +55,15 @@ impl FieldPath {
     /// Sets the field, or appends to it if it is repeated. Refuses to replace another value.
     pub(super) fn set(&self, message: &mut DynamicMessage, text: &str) -> Result<(), Failure> {
         let name = &self.name;
-        let value =
-            parse(&self.leaf.kind(), text).map_err(|kind| Failure::invalid(format!("{name}: expected {kind}")))?;
+        let value = parse(&self.leaf.kind(), text)
+            .map_err(|kind| Failure::invalid_at(name, format_args!("expected {kind}")))?;
         let holder = self.parents.iter().try_fold(message, inner);
         let holder = holder.ok_or_else(|| Failure::internal(format!("{name} is not in a message")))?;
         let is_set = holder.has_field(&self.leaf);
         match holder.get_field_mut(&self.leaf) {
             Value::List(list) => list.push(value),
             old if is_set && *old != value => {
-                return Err(Failure::invalid(format!("{name}: the body has another value than the path")));
+                return Err(Failure::invalid_at(name, "the body has another value than the path"));
             }
             old => *old = value,
         }

@@ -19,7 +19,9 @@ pub(super) fn grpc_headers(given: &HeaderMap) -> HeaderMap {
         }
     }
     let mut headers = metadata.into_headers();
-    for name in ["authorization", proto::REQUEST_ID, proto::IDEMPOTENCY_KEY].map(HeaderName::from_static) {
+    for name in
+        ["authorization", "if-none-match", proto::REQUEST_ID, proto::IDEMPOTENCY_KEY].map(HeaderName::from_static)
+    {
         for value in given.get_all(&name) {
             headers.append(name.clone(), value.clone());
         }

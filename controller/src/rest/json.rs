@@ -48,8 +48,8 @@ impl Message {
             let cause = error.to_string();
             // serde repeats a value of the wrong type, which may be a password.
             match cause.rsplit_once(", expected ").filter(|_| cause.starts_with("invalid ")) {
-                Some((_, expected)) => Failure::invalid(format!("{place}: expected {expected}")),
-                None => Failure::invalid(format!("{place}: {cause}")),
+                Some((_, expected)) => Failure::invalid_at(&place, format_args!("expected {expected}")),
+                None => Failure::invalid_at(&place, cause),
             }
         })
     }

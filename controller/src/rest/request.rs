@@ -26,7 +26,7 @@ pub(super) fn message(binding: &Binding, head: &Parts, variables: &[String], bod
     };
     for ((name, field), text) in binding.variables.iter().zip(variables) {
         let text = percent_decode_str(text).decode_utf8();
-        field.set(&mut message.fields, &text.map_err(|_| Failure::invalid(format!("{name}: expected UTF-8")))?)?;
+        field.set(&mut message.fields, &text.map_err(|_| Failure::invalid_at(name, "expected UTF-8"))?)?;
     }
     if let Some(version) =
         head.headers.get(header::IF_MATCH).and_then(|value| value.to_str().ok()).filter(|it| *it != "*")
@@ -40,7 +40,7 @@ pub(super) fn message(binding: &Binding, head: &Parts, variables: &[String], bod
         let field = binding.query.iter().find(|field| field.name == name);
         let field = field.ok_or_else(|| unknown_parameter(binding, &name))?;
         if !seen.insert(&field.name) && !field.leaf.is_list() {
-            return Err(Failure::invalid(format!("{name}: given more than once")));
+            return Err(Failure::invalid_at(&name, "given more than once"));
         }
         field.set(&mut message.fields, &text)?;
     }

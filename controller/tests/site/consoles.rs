@@ -177,6 +177,12 @@ async fn needs_ipmi_a_tenants_console_ends_with_the_release_and_nobody_else_gets
     let (mut viewer, mut host) = (consoles.open_instance(&tenant, id).await.unwrap(), rig.host().await);
     host.write_all(b"\x1b[2Jtenant's words\r\n").await.unwrap();
     sees(&mut viewer, "\x1b[2Jtenant's words\r\n").await;
+    let owner = Role::OfTenant(crate::support::TENANT.into());
+    let own = consoles.open_instance(&caller(owner.clone()), id).await.unwrap();
+    let by_another = write(&consoles, Role::OfTenant("another".into()), &own, "x").await;
+    assert!(matches!(by_another, Err(OpError::NotFound(_))));
+    write(&consoles, owner, &own, "own").await.unwrap();
+    receives(&mut host, "own").await;
     write(&consoles, Role::Tenant, &viewer, "root\r").await.unwrap();
     receives(&mut host, "root\r").await;
 

@@ -48,13 +48,34 @@ impl IsolatedSite {
         serde_json::from_str(&self.lab.run(NODE, "curl", ["-sS", "--fail", "--noproxy", "*", &url])).unwrap()
     }
 
+    /// Gives a tenant things with the name that `schemathesis.toml` puts into paths.
+    fn furnish(&self, token: &str) {
+        let authorization = format!("Authorization: Bearer {token}");
+        for (method, path, body) in [
+            ("POST", "vpcs", r#"{"name": "blue"}"#),
+            ("PUT", "security-groups/blue", "{}"),
+            ("POST", "public-addresses", r#"{"name": "blue"}"#),
+            ("POST", "servers", r#"{"name": "blue", "type": "gpu-8", "security_group": "blue", "protected": true}"#),
+        ] {
+            let url = format!("{URL}/api/v1/{path}");
+            self.lab.run(
+                NODE,
+                "curl",
+                ["-sS", "--fail", "--noproxy", "*", "-H", &authorization, "-X", method, "--json", body, &url],
+            );
+        }
+    }
+
     /// Creates the tenant globex, and returns a token that is bound to it.
     fn tenant_token(&self) -> String {
         let post = |path: &str, body: &str| {
             let url = format!("{URL}/api/v1/{path}");
             self.lab.run(NODE, "curl", ["-sS", "--fail", "--noproxy", "*", "--json", body, &url])
         };
-        post("tenants", r#"{"name": "globex", "quota": {"gpu-8": 2}, "blocks": ["10.22.0.0/20"]}"#);
+        post(
+            "tenants",
+            r#"{"name": "globex", "quota": {"gpu-8": 2}, "public_address_quota": 2, "blocks": ["10.22.0.0/20"]}"#,
+        );
         let token: Value =
             serde_json::from_str(&post("tokens", r#"{"name": "globex", "role": "tenant", "tenant": "globex"}"#))
                 .unwrap();
@@ -102,6 +123,7 @@ async fn needs_api_clients_a_generated_client_allocates_and_releases() {
 async fn needs_api_clients_schemathesis_finds_no_server_error_and_no_response_outside_the_schema() {
     let mut site = IsolatedSite::start().await;
     let (token, acme) = (site.tenant_token(), site.get("vpcs?tenant=acme"));
+    site.furnish(&token);
     schemathesis(&site, &["--header", &format!("Authorization: Bearer {token}")]);
     assert_eq!(site.get("vpcs?tenant=acme"), acme);
     assert_eq!(site.get("hosts/host-1")["summary"]["state"], "Assigned/Ready");

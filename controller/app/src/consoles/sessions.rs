@@ -20,7 +20,7 @@ use super::{
 };
 use crate::{
     driver::{Driver, Needs, PassError, Schedule},
-    ops::{Caller, OpError, Permission},
+    ops::{Caller, OpError, Permission, Reason},
     site::Site,
 };
 
@@ -92,7 +92,7 @@ impl Consoles {
             if request.take_over { "took the console over" } else { "opened the console" },
         )
         .await?;
-        self.join(&record, false, request.take_over).await
+        self.join(caller, &record, false, request.take_over).await
     }
 
     /// Opens the console of an instance's host.
@@ -103,10 +103,11 @@ impl Consoles {
         if !Tenancy::of(&record).is_in_use() || !allows(&self.around.site, &record, ConsoleUse::Tenant) {
             return Err(OpError::FailedPrecondition(format!(
                 "instance {id} has no console while the site works on its host"
-            )));
+            ))
+            .because(Reason::TryAgain));
         }
         ops.note_console(caller, &record, &format!("opened the console of instance {id}")).await?;
-        self.join(&record, true, false).await.map_err(|error| match error {
+        self.join(caller, &record, true, false).await.map_err(|error| match error {
             OpError::FailedPrecondition(why) if !caller.role().has(Permission::Operate) => {
                 warn!(host = %record.host.name, why, "a tenant's console cannot be opened");
                 OpError::FailedPrecondition("the console cannot be opened: ask the site's operators".to_owned())
@@ -133,7 +134,7 @@ impl Consoles {
         }
         let closed = || OpError::NotFound("that console is not open".to_owned());
         let seat = self.tickets.lock().unwrap_or_else(PoisonError::into_inner).get(&request.ticket).cloned();
-        let seat = seat.filter(|seat| seat.is_tenant || caller.role().has(Permission::Operate)).ok_or_else(closed)?;
+        let seat = seat.filter(|seat| seat.is_for(caller)).ok_or_else(closed)?;
         seat.check()?;
         seat.session.input.send(request.data).await.map_err(|_| closed())
     }
@@ -165,7 +166,13 @@ impl Consoles {
         Some(session)
     }
 
-    async fn join(&self, record: &HostRecord, is_tenant: bool, take_over: bool) -> Result<Viewer, OpError> {
+    async fn join(
+        &self,
+        caller: &Caller,
+        record: &HostRecord,
+        is_tenant: bool,
+        take_over: bool,
+    ) -> Result<Viewer, OpError> {
         let (site, limit) = (self.around.site.clone(), self.around.settings.max_sessions);
         let viewer = {
             let mut state = self.state();
@@ -176,7 +183,7 @@ impl Consoles {
                 return Err(OpError::Exhausted(format!("the console has {MAX_VIEWERS} viewers")));
             }
             session.is_recorded.fetch_or(allows(&site, record, ConsoleUse::Recorded), SeqCst);
-            Viewer::new(Seat { session, is_tenant, site }, &self.tickets)
+            Viewer::new(Seat { session, is_tenant, holder: caller.tenant().map(str::to_owned), site }, &self.tickets)
         };
         let mut status = viewer.seat.session.status.subscribe();
         let status = status.wait_for(|status| *status != Status::Connecting).await.map(|status| status.clone());

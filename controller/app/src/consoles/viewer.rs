@@ -10,7 +10,10 @@ use rules::ConsoleUse;
 use tokio::sync::broadcast::{Receiver, error::RecvError};
 
 use super::session::{CHANGED_HANDS, Session, allows};
-use crate::{ops::OpError, site::Site};
+use crate::{
+    ops::{Caller, OpError, Permission},
+    site::Site,
+};
 
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
@@ -23,10 +26,20 @@ pub(super) struct Seat {
     pub(super) session: Arc<Session>,
     /// The rules have to allow it.
     pub(super) is_tenant: bool,
+    /// The tenant whose credentials got the ticket, if they are bound to one.
+    pub(super) holder: Option<String>,
     pub(super) site: Site,
 }
 
 impl Seat {
+    /// Returns true if the caller may type with the seat's ticket. A tenant can use only the tickets that it got.
+    pub(super) fn is_for(&self, caller: &Caller) -> bool {
+        match caller.tenant() {
+            Some(tenant) => self.holder.as_deref() == Some(tenant),
+            None => self.is_tenant || caller.role().has(Permission::Operate),
+        }
+    }
+
     pub(super) fn check(&self) -> Result<(), OpError> {
         let record = self.session.record().ok_or_else(|| OpError::Conflict(CHANGED_HANDS.to_owned()))?;
         if self.is_tenant && !allows(&self.site, &record, ConsoleUse::Tenant) {

@@ -22,6 +22,9 @@ pub enum SumError {
         /// Its length.
         digits: usize,
     },
+    /// It is the address of a file.
+    #[error("is a URL, which is not fetched: download that file, and give it or the checksum in it")]
+    Url,
     /// It has one of another kind.
     #[error("has a checksum of {other}: `{name}sum IMAGE` prints the right one")]
     OtherKind {
@@ -75,6 +78,7 @@ impl Sum {
                 Err(SumError::OtherFile { file: file_name.to_owned(), other: other.to_owned() })
             }
             ([(_, hex)], _) | (_, [(_, hex)]) => Ok(hex.to_ascii_lowercase()),
+            ([], _) if text.starts_with("https://") || text.starts_with("http://") => Err(SumError::Url),
             ([], _) => {
                 let others = [
                     (128, "SHA-512, which --sha512 takes"),

@@ -2,5 +2,6 @@
 
 pub mod ca_certificates;
 pub mod checksum;
+pub mod image_format;
 pub mod ssh_key;
 pub mod user_data;

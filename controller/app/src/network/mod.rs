@@ -8,6 +8,7 @@ mod claims;
 mod dpu_addresses;
 mod holdings;
 mod pools;
+mod prefix_choice;
 mod security;
 mod segments;
 mod site_image;
@@ -24,11 +25,13 @@ pub(crate) use claims::{SiteClaims, claims_of_expected_hosts};
 pub use dpu_addresses::give_dpu_addresses;
 pub(crate) use holdings::{dpu_name, rivals_of_vpc};
 pub use pools::PoolError;
+pub(crate) use prefix_choice::choose_prefix_with_room;
 pub use security::{
     SecurityGroupError, attach_security_group, check_security_group, delete_security_group, put_security_group,
 };
+pub(crate) use segments::add_prefixes;
 pub use segments::{create_segment, delete_segment};
 pub(crate) use site_image::{renew_for_site_image, shuts_out_site_image};
-pub(crate) use vpc::{OPERATOR, free_prefix};
+pub(crate) use vpc::{OPERATOR, free_prefix, plan_vpc, set_dns};
 pub use vpc::{create_vpc, delete_vpc, peer_vpcs, set_source_check};
 pub use vpc_error::VpcError;

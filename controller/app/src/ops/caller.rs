@@ -15,6 +15,8 @@ pub struct Caller {
     role: Role,
     author: Option<Box<Author>>,
     token: Option<Arc<ApiToken>>,
+    request_key: Option<Box<str>>,
+    only_creates: bool,
 }
 
 /// What kind of client a caller is.
@@ -112,9 +114,9 @@ pub enum Permission {
     RunFabricAgent,
     /// Read what else tenants have: VPCs, groups, partitions, images, keys, quotas, and the types of hosts.
     ReadBelongings,
-    /// Create, change and delete VPCs, groups, partitions, images and keys.
+    /// Create, change and delete VPCs, groups, partitions, images, keys and API tokens.
     ManageBelongings,
-    /// Read audit events and wipe records.
+    /// Read audit events, wipe records and the list of API tokens.
     ReadRecords,
 }
 
@@ -198,13 +200,35 @@ impl Caller {
     /// A caller whose changes are recorded as audit events if it has an author: see [`Role::is_audited`].
     #[must_use]
     pub fn new(role: Role, author: Option<Author>) -> Self {
-        Self { role, author: author.map(Box::new), token: None }
+        Self { role, author: author.map(Box::new), token: None, request_key: None, only_creates: false }
     }
 
     /// The same caller, who has its role from this API token.
     #[must_use]
     pub fn with_token(self, token: Option<Arc<ApiToken>>) -> Self {
         Self { token, ..self }
+    }
+
+    /// Returns the same caller, whose request has this `Idempotency-Key`.
+    #[must_use]
+    pub fn with_request_key(self, key: Option<&str>) -> Self {
+        Self { request_key: key.map(Box::from), ..self }
+    }
+
+    /// Returns the text by which a repeat of the caller's request is recognised.
+    #[must_use]
+    pub fn request_key(&self) -> Option<&str> {
+        self.request_key.as_deref()
+    }
+
+    /// Returns the same caller, whose request must not replace anything if `only_creates` is true.
+    #[must_use]
+    pub fn creating_only(self, only_creates: bool) -> Self {
+        Self { only_creates, ..self }
+    }
+
+    pub(super) fn only_creates(&self) -> bool {
+        self.only_creates
     }
 
     pub(super) fn token(&self) -> Option<&ApiToken> {

@@ -44,6 +44,11 @@ pub fn invalid_field(field: &(impl Display + ?Sized), why: impl Display) -> Deta
     field_error(OpError::InvalidArgument, field, why)
 }
 
+/// Returns the error for a new resource of a `kind` such as `a VPC`, whose name its tenant has already.
+pub(super) fn name_taken(kind: &str, name: &str) -> DetailedError {
+    field_error(OpError::AlreadyExists, "name", format!("there is {kind} `{name}` already")).because(Reason::NameTaken)
+}
+
 /// Returns one error for several invalid fields. Its message names them all, and its field is the first.
 pub(super) fn invalid_fields(faults: Vec<FieldFault>) -> DetailedError {
     let Some((first, others)) = faults.split_first() else {

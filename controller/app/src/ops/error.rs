@@ -100,8 +100,13 @@ pub fn invalid(field: &(impl Display + ?Sized), error: impl Display) -> OpError 
 
 impl OpError {
     /// Adds the reason by which clients tell this refusal from others of its kind.
-    pub(super) fn because(self, reason: Reason) -> Self {
+    pub(crate) fn because(self, reason: Reason) -> Self {
         Self::Because { reason: reason.as_str(), error: Box::new(self) }
+    }
+
+    /// Gives the reason `name_taken` to the store's refusal of a new name. Any other error is returned as it is.
+    pub(super) fn for_new_name(self) -> Self {
+        if matches!(self, Self::Store(StoreError::Taken { .. })) { self.because(Reason::NameTaken) } else { self }
     }
 
     /// Returns true if the operation has given this reason. Most errors have only their kind, and no reason.

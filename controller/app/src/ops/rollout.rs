@@ -217,7 +217,7 @@ impl Operations {
     }
 
     /// Refuses new prefixes that the settings of an open rollout have no place for, or would not isolate.
-    pub(super) fn check_fits_rollout(&self, vpc: &Vpc) -> Result<(), OpError> {
+    pub(super) fn check_fits_rollout(&self, caller: &Caller, vpc: &Vpc) -> Result<(), OpError> {
         let Some(view) = self.rollouts.fleet.view() else { return Ok(()) };
         let Some(target) = &view.target else { return Ok(()) };
         let agreed = target.network.isolation == Isolation::Open;
@@ -226,6 +226,10 @@ impl Operations {
         let known = view.active.network.collisions_with(vpc);
         let overlaps = target.network.collisions_with(vpc).into_iter().filter(|overlap| !known.contains(overlap));
         match conflicts_with_vpc(&target.network, vpc).into_iter().chain(overlaps).chain(opened).next() {
+            // The cause names the site's own networks.
+            Some(_) if caller.tenant().is_some() => Err(OpError::FailedPrecondition(
+                "this does not fit a change of the site's network that is under way".to_owned(),
+            )),
             Some(why) => {
                 Err(OpError::FailedPrecondition(format!("this does not fit rollout {}: {why}", target.number)))
             }

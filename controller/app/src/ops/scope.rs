@@ -98,6 +98,24 @@ impl Caller {
         ScopedName::from_stored(stored, tenant).map_or(stored, |scoped| scoped.name)
     }
 
+    /// Returns a message with the names that the caller knows: [`Caller::shown`] for each name in it.
+    #[must_use]
+    pub fn in_own_names(&self, text: &str) -> String {
+        let Some(tenant) = self.tenant() else { return text.to_owned() };
+        let suffix = format!("{}{tenant}", ScopedName::SEPARATOR);
+        let mut shown = String::new();
+        let mut rest = text;
+        while let Some((before, after)) = rest.split_once(&suffix) {
+            shown.push_str(before);
+            let ends_name = after.is_empty() || after.starts_with(['`', ' ', ',', ';', ':']);
+            if !ends_name {
+                shown.push_str(&suffix);
+            }
+            rest = after;
+        }
+        shown + rest
+    }
+
     /// Returns the stored names that the caller can mean by `name`, in the order in which to try them: the plain name
     /// comes before `NAME@TENANT`. What is found under them can be another tenant's, so the operation still has to ask
     /// [`Caller::sees`].
@@ -193,6 +211,13 @@ mod tests {
         let acme = TenantName::new("acme");
         assert_eq!(caller.tenant_for("tenant", "").unwrap(), Some(acme.clone()));
         assert_eq!(caller.narrow(&TenantFilter::from_request("")), Some(TenantFilter::Only(acme)));
+    }
+
+    #[test]
+    fn a_message_loses_only_the_suffix_of_the_callers_own_names() {
+        let text = "`a@acme`, b@acme and ada@acme.example, c@acme2, d@acme";
+        assert_eq!(bound_to("acme").in_own_names(text), "`a`, b and ada@acme.example, c@acme2, d");
+        assert_eq!(Caller::new(Role::Operator, None).in_own_names(text), text);
     }
 
     #[test]

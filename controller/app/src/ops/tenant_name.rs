@@ -114,6 +114,11 @@ impl<'n, 't> ScopedName<'n, 't> {
         Some(Self { name, tenant })
     }
 
+    /// Returns the name by which a tenant knows a resource that is stored as `stored`.
+    pub(super) fn as_known(stored: &'n str, tenant: &'t TenantName) -> Self {
+        Self::from_stored(stored, tenant).unwrap_or(Self { name: stored, tenant })
+    }
+
     pub(super) fn to_stored(self) -> String {
         format!("{}{}{}", self.name, Self::SEPARATOR, self.tenant)
     }

@@ -31,24 +31,38 @@ pub fn used_by(instance: &Instance) -> impl Iterator<Item = Used<'_>> {
     vpcs.chain(group.map(Used::Group)).chain(services).chain([Used::Tenant(&instance.tenant)])
 }
 
-/// Hosts by the hash of what their instances use.
+/// Returns the hash of an instance's name within its tenant, if it was created as a server.
+fn server_name_hash(instance: &Instance) -> Option<u64> {
+    if instance.is_server() { Some(hash_of((&instance.tenant, &instance.metadata.name))) } else { None }
+}
+
+fn hashes(instance: &Instance) -> impl Iterator<Item = u64> {
+    used_by(instance).map(hash_of).chain(server_name_hash(instance))
+}
+
+/// Hosts by the hash of what their instances use, which includes a server's name.
 #[derive(Debug, Default)]
 pub(super) struct InstanceUsers(HashMap<u64, HashSet<MachineId>>);
 
 impl InstanceUsers {
     pub(super) fn replace(&mut self, host: &MachineId, former: Option<&Instance>, new: Option<&Instance>) {
-        let [former, new] = [former, new].map(|instance| move || instance.into_iter().flat_map(used_by));
+        let [former, new] = [former, new].map(|instance| move || instance.into_iter().flat_map(hashes));
         if former().eq(new()) {
             return;
         }
-        for hash in former().map(hash_of) {
+        for hash in former() {
             if self.0.get_mut(&hash).is_some_and(|hosts| hosts.remove(host) && hosts.is_empty()) {
                 self.0.remove(&hash);
             }
         }
-        for hash in new().map(hash_of) {
+        for hash in new() {
             self.0.entry(hash).or_default().insert(host.clone());
         }
+    }
+
+    /// Returns the hosts of a tenant's servers with this name, and perhaps others.
+    pub(super) fn of_server_name(&self, tenant: &str, name: &str) -> impl Iterator<Item = &MachineId> {
+        self.0.get(&hash_of((tenant, name))).into_iter().flatten()
     }
 
     /// The hosts of all instances that use it, and perhaps others.

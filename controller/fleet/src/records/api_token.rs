@@ -14,6 +14,7 @@ pub struct ApiToken {
     /// What its holder may do.
     pub role: TokenRole,
     /// For a service: the actions whose work it may do. A `*` at the end stands for any text.
+    /// For a token that a tenant has created: [`Self::MAY_RENEW`] or [`Self::MAY_DELEGATE`].
     pub actions: Vec<String>,
     /// For the role `tenant`: the only tenant that it acts for.
     pub tenant: Option<String>,
@@ -30,6 +31,30 @@ pub struct ApiToken {
 }
 
 impl ApiToken {
+    /// A token with this action can create tokens that expire after it.
+    pub const MAY_RENEW: &str = "tokens.renew";
+    /// A token with this action can create only tokens that expire with it or earlier.
+    pub const MAY_DELEGATE: &str = "tokens.delegate";
+
+    /// Returns true if its tenant has created it, and false if an operator has.
+    #[must_use]
+    pub fn is_created_by_tenant(&self) -> bool {
+        self.tenant.is_some() && !self.actions.is_empty()
+    }
+
+    /// Returns true if it can create tokens that expire after it, on a site where tenants manage their tokens.
+    #[must_use]
+    pub fn is_renewable(&self) -> bool {
+        self.tenant.is_some() && self.actions.iter().all(|action| action == Self::MAY_RENEW)
+    }
+
+    /// Returns its name as its holder knows it, which is without the suffix `@TENANT`.
+    #[must_use]
+    pub fn own_name(&self) -> &str {
+        let short = self.tenant.as_deref().and_then(|tenant| self.name.strip_suffix(tenant)?.strip_suffix('@'));
+        short.unwrap_or(&self.name)
+    }
+
     /// Its name in audit events and logs. The prefix keeps it apart from the names in certificates.
     #[must_use]
     pub fn author(&self) -> String {

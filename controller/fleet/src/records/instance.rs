@@ -144,6 +144,14 @@ impl Instance {
         }
     }
 
+    /// An instance that was created as a server has this label, with the name in that request.
+    pub const SERVER_LABEL: &str = "rackgate/order";
+
+    /// Returns true if it was created as a server, which its tenant finds by name.
+    pub(crate) fn is_server(&self) -> bool {
+        self.metadata.labels.iter().any(|label| label.key == Self::SERVER_LABEL)
+    }
+
     /// Name of the security group in its own config.
     pub fn own_group(&self) -> Option<&str> {
         self.config.network_security_group_id.as_deref().filter(|name| !name.is_empty())

@@ -52,7 +52,7 @@ pub(crate) struct OsArgs {
     every_boot: Option<bool>,
 }
 
-fn disk(text: &str) -> Result<String, DiskChoiceError> {
+pub(crate) fn disk(text: &str) -> Result<String, DiskChoiceError> {
     if text == "any" { Ok(String::new()) } else { text.parse::<DiskChoice>().map(String::from) }
 }
 
@@ -65,6 +65,11 @@ impl OsArgs {
     /// Whether the options name what is to be installed.
     pub(super) fn names_source(&self) -> bool {
         self.image.is_some() || self.sha256.is_some() || self.ipxe.is_some() || self.has_image_options()
+    }
+
+    /// Returns the warning that [`Self::apply`] prints of the image's format.
+    pub(super) fn image_doubt(&self) -> Option<String> {
+        app::image_format::doubt(self.image.as_deref()?)
     }
 
     fn has_image_options(&self) -> bool {
@@ -135,6 +140,9 @@ impl OsArgs {
             (None, None) if self.sha256.is_some() => return Err("--sha256 needs --image".to_owned()),
             (None, None) => return Err("--sha512, --image-ca and --disk need --image".to_owned()),
         };
+        if let Some(doubt) = self.image_doubt() {
+            terminal::warn(&doubt);
+        }
         let mut image = forge::DiskImage { url, ..former.cloned().unwrap_or_default() };
         match (&self.sha256, &self.sha512) {
             (Some(given), _) => {
@@ -147,12 +155,15 @@ impl OsArgs {
             _ => return Err("--image needs --sha256 or --sha512: `sha256sum IMAGE` prints it".to_owned()),
         }
         if let Some(path) = &self.image_ca {
-            image.ca_pem =
-                ca_certificates(&read("--image-ca", path)?).map_err(|why| format!("--image-ca {path}: {why}"))?;
+            image.ca_pem = read_image_ca(path)?;
         }
         image.disk = self.disk.clone().unwrap_or(image.disk);
         Ok(image)
     }
+}
+
+pub(crate) fn read_image_ca(path: &str) -> Result<String, String> {
+    ca_certificates(&read("--image-ca", path)?).map_err(|why| format!("--image-ca {path}: {why}"))
 }
 
 pub(crate) fn read_user_data(path: &str) -> Result<String, String> {
@@ -165,8 +176,8 @@ pub(crate) fn read_user_data(path: &str) -> Result<String, String> {
 pub(crate) fn checksum(sum: Sum, given: &str, url: &str) -> Result<String, String> {
     let option = format!("--{}", sum.name());
     // A checksum in any form is longer, so a short text was meant as a file.
-    let is_file =
-        Path::new(given).exists() || (given.len() < 32 && !given.bytes().all(|byte| byte.is_ascii_hexdigit()));
+    let is_file = Path::new(given).exists()
+        || (given.len() < 32 && !given.contains("://") && !given.bytes().all(|byte| byte.is_ascii_hexdigit()));
     let text = if is_file { read(&option, given)? } else { given.to_owned() };
     sum.find(&text, url).map_err(|why| format!("{option} {why}"))
 }

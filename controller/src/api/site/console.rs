@@ -1,13 +1,17 @@
 //! `OpenHostConsole` and `OpenInstanceConsole`: stream what a viewer sees.
 
-use app::consoles::Viewer;
+use app::{consoles::Viewer, ops::Reason};
 use proto::site::ConsoleOutput;
 use tokio::sync::{mpsc, watch};
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::Status;
 
 use super::host_watch::LAST_MESSAGE_TIMEOUT;
-use crate::{access::Admission, api::call::site_status};
+use crate::{
+    access::Admission,
+    api::call::site_status,
+    listen::{general_reason, with_reason},
+};
 
 /// What a client of a console reads.
 pub(super) type ConsoleStream = tonic::codegen::BoxStream<ConsoleOutput>;
@@ -28,10 +32,15 @@ pub(super) fn stream(mut viewer: Viewer, admission: Admission, mut stop: watch::
         };
         let end = tokio::select! {
             end = forward => end,
-            refusal = admission.lost() => refusal,
+            refusal = admission.lost() => {
+                let reason = general_reason(refusal.code());
+                with_reason(refusal, reason.as_str())
+            }
             () = sender.closed() => return,
             // If the sender is gone, this never ends the stream.
-            true = async { stop.wait_for(|stopped| *stopped).await.is_ok() } => Status::aborted("the controller stops"),
+            true = async { stop.wait_for(|stopped| *stopped).await.is_ok() } => {
+                with_reason(Status::aborted("the controller stops"), Reason::TryAgain.as_str())
+            }
         };
         drop(viewer);
         let _ = sender.send_timeout(Err(end), LAST_MESSAGE_TIMEOUT).await;

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use app::ops::{Caller, DetailedError, Operations, Permission, Reason, invalid_field};
-use fleet::{SecurityGroup, SecurityRule};
+use fleet::{SecurityGroup, SecurityRule, network::parse_rules};
 use proto::site;
 use serde::Serialize;
 
@@ -57,6 +57,12 @@ pub(super) async fn update_group(
     }
 }
 
+/// Returns rules in a form that can be compared, or `None` if they are invalid.
+fn without_ids(rules: Vec<site::SecurityRule>) -> Option<Vec<SecurityRule>> {
+    let parsed = parse_rules("rules", rules).ok()?;
+    Some(parsed.into_iter().map(|rule| SecurityRule { id: String::new(), ..rule }).collect())
+}
+
 fn changed(
     mut group: site::SecurityGroup,
     request: &site::UpdateSecurityGroupRequest,
@@ -72,7 +78,18 @@ fn changed(
     group.rules.retain(|rule| !gone.contains(&rule.id));
     ids.extend(request.add_rules.iter().map(|rule| rule.id.clone()));
     let mut free_ids = (1..).map(|number| format!("rule-{number}")).filter(|id| !ids.contains(id));
+    let kept = without_ids(group.rules.clone()).unwrap_or_default();
+    // Invalid rules, or too many, are not compared: they are refused when the group is stored.
+    let unnamed = request.add_rules.iter().filter(|rule| rule.id.is_empty()).cloned().collect();
+    let are_valid = without_ids(unnamed).is_some();
     for rule in &request.add_rules {
+        // A repeated request would add a twin, which still permits its traffic when the first is removed.
+        if are_valid
+            && rule.id.is_empty()
+            && without_ids(vec![rule.clone()]).is_some_and(|parts| parts.iter().all(|part| kept.contains(part)))
+        {
+            continue;
+        }
         let id = if rule.id.is_empty() { free_ids.next().unwrap_or_default() } else { rule.id.clone() };
         group.rules.push(site::SecurityRule { id, ..rule.clone() });
     }

@@ -303,13 +303,18 @@ async fn the_tokens_of_an_older_copy_wait_for_an_operator_with_a_certificate() {
         let Guarded { ca, daemon, _dir: dir } = site;
         daemon.stop().await;
         fs::write(dir.path().join("site.db.progress"), progress).unwrap();
-        let settings = config_of(dir.path(), 2, write_tls(dir.path(), &ca));
+        let mut settings = config_of(dir.path(), 2, write_tls(dir.path(), &ca));
+        settings.tenants.max_tokens = 2;
         Guarded { ca, daemon: start(dir.path(), settings).await, _dir: dir }
     };
     let naming = |name: &str| site::ConfirmApiTokensRequest { names: vec![name.into()], all: false };
     let site = site_with("").await;
     let kept = create(&site, "kept", "operator").await;
     let leaked = create(&site, "leaked", "operator").await;
+    let tenant = proto::tenants::CreateTenantRequest { name: "globex".into(), ..Default::default() };
+    operator(&site).create_tenant(tenant).await.unwrap();
+    let of_tenant = site::CreateApiTokenRequest { tenant: "globex".into(), ..wanted("globex", "tenant", 0) };
+    operator(&site).create_api_token(of_tenant).await.unwrap();
 
     let site = restarted(site, &i64::MAX.to_string()).await;
     assert_eq!(lists_hosts(site.channel(None), &kept).await, Code::Unauthenticated);
@@ -322,5 +327,10 @@ async fn the_tokens_of_an_older_copy_wait_for_an_operator_with_a_certificate() {
     let site = restarted(site, "").await;
     assert_eq!(lists_hosts(site.channel(None), &kept).await, Code::Ok);
     assert_eq!(lists_hosts(site.channel(None), &leaked).await, Code::Unauthenticated);
+
+    // Only its tenant knows whether it has revoked a token.
+    let all = site::ConfirmApiTokensRequest { names: Vec::new(), all: true };
+    assert_eq!(operator(&site).confirm_api_tokens(all).await.unwrap().get_ref().names, ["leaked"]);
+    assert_eq!(operator(&site).confirm_api_tokens(naming("globex")).await.unwrap().get_ref().names, ["globex"]);
     site.daemon.stop().await;
 }

@@ -59,6 +59,8 @@ async fn rent_hosts(operator: &Channel) -> Vec<String> {
     let script = forge::InlineIpxe { ipxe_script: format!("#!ipxe\necho {SECRET}") };
     let (url, sha256) = (image.url.clone(), image.sha256.clone());
     site.put_image(proto::tenants::Image { name: "os".into(), url, sha256, ..Default::default() }).await.unwrap();
+    let public_key = crate::tenants::KEY.to_owned();
+    site.put_ssh_key(proto::tenants::SshKey { name: "ada".into(), tenant: TENANT.into(), public_key }).await.unwrap();
     let mut ids = Vec::new();
     for (n, variant) in [(1, Variant::Ipxe(script)), (2, Variant::Image(image))] {
         let mut config = instance_config(vec![serde_json::from_value(interface.clone()).unwrap()]);
@@ -121,16 +123,23 @@ async fn a_viewer_may_call_exactly_the_rpcs_that_read_and_gets_no_secret() {
         read += 1;
         for (n, instance) in (1..).zip(&instances) {
             let (host_name, id) = (format!("host-{n}"), host(n).to_string());
+            let resource = match name {
+                "GetSecurityGroup" => "web",
+                "GetImage" => "os",
+                "GetSshKey" => "ada",
+                _ => "",
+            };
             let values = json!({
                 "host": host_name, "subject": host_name, "query": host_name, "id": id, "machine_id": { "id": id },
                 "rack": "r1", "order": if name == "GetWork" { "3fa2b1c0" } else { "name" }, "with_snapshots": true, "display_config": true,
                 "instance_id": instance, "instance_ids": [{ "value": instance }],
-                "dpu": dpu(n, 0).to_string(), "vpc": "blue", "service": "vpn", "name": if name == "GetSecurityGroup" { "web" } else { "" },
+                "dpu": dpu(n, 0).to_string(), "vpc": "blue", "service": "vpn", "name": resource,
                 "server": instance, "tenant": TENANT, "destination": "192.0.2.200", "protocol": "tcp", "port": 22,
             });
             let message = request_of(rpc, &values);
             let of_operator = raw_call(&operator, rpc, Request::new(message.clone())).await;
-            // The site has no work order, no canary, no management DHCP, no BMCs, no catalogue, no fabric and no measured boot.
+            // The site has no work order, no canary, no management DHCP, no BMCs, no catalogue, no fabric, no measured boot
+            // and no public addresses.
             let is_absent = [
                 "GetWork",
                 "GetCanary",
@@ -140,6 +149,7 @@ async fn a_viewer_may_call_exactly_the_rpcs_that_read_and_gets_no_secret() {
                 "ListFirmware",
                 "GetFabric",
                 "GetHostAttestation",
+                "GetPublicAddress",
             ]
             .contains(&name);
             assert!(of_operator.is_ok() || is_absent, "add the values that {name} needs: {of_operator:?}");
@@ -159,7 +169,7 @@ async fn a_viewer_may_call_exactly_the_rpcs_that_read_and_gets_no_secret() {
     assert!(read > 35 && rpcs.len() > read + 60, "{read} of {}", rpcs.len());
     assert_eq!(
         with_secrets,
-        [["FindInstancesByIds"; 2], ["ListImages"; 2], ["ListInstances"; 2]].concat(),
+        [["FindInstancesByIds"; 2], ["ListImages"; 2], ["GetImage"; 2], ["ListInstances"; 2]].concat(),
         "what operators get secrets from"
     );
     assert_eq!(auditor.list_acts(site::ListActsRequest::default()).await.unwrap().into_inner(), events);

@@ -64,6 +64,6 @@ async fn a_tenant_gets_only_so_many_of_the_sites_vnis_also_in_a_race() {
     };
     let mut answers = join_all((1..=3).map(|number| acme.refusal("POST vpcs", vpc(number)))).await;
     answers.sort();
-    assert_eq!(answers, ["201", "201", "429"]);
+    assert_eq!(answers, ["201", "201", "429 limit_reached"]);
     site.daemon.stop().await;
 }

@@ -26,7 +26,7 @@ use crate::{
     support::{DPUS, Database, Guarded, Signer, acknowledgement, config_of, dpu, site_text, start, write_tls},
 };
 
-const KEY: &str = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA";
+pub(crate) const KEY: &str = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA";
 /// The rack and the type of each host.
 const HOSTS: [(&str, &str); 8] = [
     ("r1", "gpu-8"),

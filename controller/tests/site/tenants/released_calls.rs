@@ -26,6 +26,9 @@ async fn a_repeated_allocation_takes_one_host() {
     let answers = join_all((0..3).map(|_| send(&request))).await;
     assert_eq!(Vec::from_iter(answers.iter().map(|one| one.status().as_u16())), [201; 3]);
     assert_eq!(send(&instance(&acme, "db").await).await.status(), 400);
+    let mut lookalike = request.clone();
+    lookalike["config"]["os"] = json!({ "ssh_keys": [KEY] });
+    assert_eq!(send(&lookalike).await.status(), 400);
     assert_eq!(names(&acme, "").await, "web");
     request["instance_id"] = acme.get("instances/web").await["id"].clone();
     assert_eq!(operator.call("POST instances", request).await.1["code"], "ALREADY_EXISTS");
@@ -41,9 +44,12 @@ async fn a_batch_gets_free_hosts_all_or_none() {
     let batch = |count| json!({ "instance_requests": ([vec![any.clone(); count], vec![named.clone()]].concat()) });
     let refusal = operator.call("POST instance-batches", batch(8)).await.1;
     assert_eq!(refusal["message"], "instance_requests[7]: no host that fits the request is free");
-    assert_eq!(acme.refusal("POST instance-batches", batch(1)).await, "403");
+    assert_eq!(acme.refusal("POST instance-batches", batch(1)).await, "403 forbidden");
     assert_eq!(names(&acme, "").await, "");
-    operator.must("POST instance-batches", batch(2)).await;
+    for (count, status) in [(2, 201), (2, 201), (1, 400), (3, 400)] {
+        let response = operator.send("POST instance-batches", batch(count), &[("idempotency-key", "7")]).await;
+        assert_eq!(response.status(), status, "{count}");
+    }
     assert_eq!(each(&operator.get("hosts?allocatable=false").await["hosts"], "name"), "host-1 host-2 host-3");
     assert_eq!(
         each(&operator.get("hosts?allocatable=true&state=ready&selector=rack=r1").await["hosts"], "name"),
@@ -69,7 +75,7 @@ async fn lists_filter_and_what_was_read_can_be_sent_back() {
     {
         assert_eq!(names(&acme, query).await, expected, "{query}");
     }
-    assert_eq!(acme.refusal("GET instances?state=redy", Value::Null).await, "400");
+    assert_eq!(acme.refusal("GET instances?state=redy", Value::Null).await, "400 invalid");
     assert_eq!(each(&operator.get("vpcs?tenant=globex").await["vpcs"], "name"), "blue@globex");
     assert_eq!(globex.get("vpcs?tenant=acme").await["vpcs"], json!([]));
 
@@ -80,7 +86,7 @@ async fn lists_filter_and_what_was_read_can_be_sent_back() {
     let version = acme.get("instances/db").await["config_version"].clone();
     assert_eq!(acme.must(&line, read.clone()).await["config_version"], version, "a repeat changes nothing");
     read["metadata"]["description"] = json!("changed again");
-    assert_eq!(acme.refusal(&line, read).await, "409");
+    assert_eq!(acme.refusal(&line, read).await, "409 stale_version");
     site.daemon.stop().await;
 }
 
@@ -95,6 +101,7 @@ async fn a_patch_of_a_group_keeps_what_others_have_changed() {
     join_all(patches.map(|patch| acme.must("PATCH security-groups/web", patch))).await;
     let group = acme.get("security-groups/web").await;
     assert_eq!((each(&group["rules"], "destination_ports"), &group["stateful_egress"]), ("80".into(), &json!(true)));
+    assert_eq!(acme.must("PATCH security-groups/web", json!({ "add_rules": [rule(80)] })).await, group);
     let stale = json!({ "version": first["version"], "add_rules": [rule(22)] });
     assert_eq!(acme.refusal("PATCH security-groups/web", stale).await, "409 stale_version version");
     assert_eq!(

@@ -167,7 +167,8 @@ async fn to_a_tenant_all_of_another_is_as_if_it_did_not_exist() {
                 Ok(text) if creates(rpc.name()) => Ok(text.contains("acme").to_string()),
                 Ok(text) => {
                     assert_eq!(theirs.hidden_in(&text), text, "{} shows something of acme", rpc.name());
-                    Ok(text)
+                    // Each call changes when its token was last used, so the tokens are counted by their role.
+                    Ok(if rpc.name() == "ListApiTokens" { text.matches("tenant").count().to_string() } else { text })
                 }
                 Err(status) => Err((status.code(), names.hidden_in(status.message()))),
             });

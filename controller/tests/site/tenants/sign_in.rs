@@ -60,7 +60,7 @@ async fn needs_oidc_claims_give_role_and_tenant_through_an_outage_and_new_keys()
     let (ada, bob) = (issuer.sign_in(acme, "ada", AUDIENCE).await, issuer.sign_in(acme, "bob", AUDIENCE).await);
     assert_eq!(each(&ada.get("vpcs").await["vpcs"], "tenant_organization_id"), "acme globex");
     assert_eq!(each(&bob.get("vpcs").await["vpcs"], "tenant_organization_id"), "acme");
-    assert_eq!(bob.refusal("GET hosts", Value::Null).await, "403");
+    assert_eq!(bob.refusal("GET hosts", Value::Null).await, "403 forbidden");
     assert_eq!(market.sitectl(&bob, "server create web --type cpu").await.0, 0);
     assert_eq!(each(&operator.get("audit-events?author=oidc:bob").await["acts"], "call"), "CreateServers");
     assert_eq!(status(&issuer.sign_in(acme, "eve", AUDIENCE).await).await, 403);

@@ -44,6 +44,9 @@ impl Operations {
         let host = tx.find_host(record.host.id.as_str()).await?;
         tx.put_finding(&host.id, &Finding::new(FindingId::CONSOLE_USED, now.micros(), now)).await?;
         tx.describe(what.to_owned());
+        if let Some(instance) = &record.instance {
+            tx.tell_tenant(&instance.tenant, format!("instance {}: {what}", instance.id_and_name()));
+        }
         tx.commit().await
     }
 }

@@ -65,7 +65,12 @@ impl Operations {
         let mut events = self.store.read_for_list().await?.audit_events(&filter, page.rows()).await?;
         let next = page.end(&mut events, |event| (event.at, event.request_id.clone()));
         if caller.tenant().is_some() {
-            events.iter_mut().for_each(|event| event.host.clear());
+            for event in &mut events {
+                event.host.clear();
+                // The count can include the hosts of another tenant's VPC that is a peer.
+                event.other_hosts = 0;
+                event.what = caller.in_own_names(&event.what);
+            }
         }
         Ok((events, next))
     }

@@ -45,7 +45,7 @@ impl Operations {
             Some(newest) => (newest.id, newest.version.next(now)),
             None => (ExtensionServiceId::random(), ConfigVersion::first(now)),
         };
-        tx.describe(format!("put version {version} of extension service {name}"));
+        tx.describe_for(&tenant, format!("put version {version} of extension service {name}"));
         let service = ExtensionService { id, name, tenant, version, data };
         tx.add_extension_service(&service).await?;
         tx.commit().await?;
@@ -59,7 +59,7 @@ impl Operations {
         let mut tx = self.begin(caller).await?;
         let found = tx.extension_service(service).await?.pop();
         let missing = || OpError::Store(StoreError::missing("extension service", service));
-        let ExtensionService { id, name, .. } = found.ok_or_else(missing)?;
+        let ExtensionService { id, name, tenant, .. } = found.ok_or_else(missing)?;
         if let Some(user) = tx.instances_using(Used::Service(id)).await?.first() {
             return Err(OpError::FailedPrecondition(format!(
                 "extension service `{name}` is used by instance {}",
@@ -67,7 +67,7 @@ impl Operations {
             )));
         }
         tx.remove_extension_service(id).await?;
-        tx.describe(format!("deleted extension service {name}"));
+        tx.describe_for(&tenant, format!("deleted extension service {name}"));
         tx.commit().await
     }
 }

@@ -343,7 +343,7 @@ mod tests {
     #[tokio::test]
     async fn neither_age_nor_a_reused_name_separates_a_token_from_its_ancestors() {
         let store = store::Store::open("sqlite::memory:").await.unwrap();
-        let mut tx = store.write().await.unwrap();
+        let mut tx = crate::change::ChangeContext::new(&store, None).begin().await.unwrap();
         tx.ensure_tenant("acme", Timestamp::now()).await.unwrap();
         let leaked = of_acme("leaked", "", 1);
         for token in

@@ -3,4 +3,5 @@
 pub(super) mod accounts;
 mod api_tokens;
 pub(super) mod capacity;
+mod token_lineage;
 mod usage;

@@ -26,7 +26,7 @@ pub(super) async fn allocate_instances(
     request: Request<forge::BatchInstanceAllocationRequest>,
 ) -> ForgeResult<forge::BatchInstanceAllocationResponse> {
     let (caller, request) = service.split(request);
-    let instances = service.ops.allocate_any_hosts(&caller, request.instance_requests).await;
+    let instances = service.ops.allocate_batch_once(&caller, request.instance_requests).await;
     respond(instances.map(|instances| forge::BatchInstanceAllocationResponse { instances }))
 }
 

@@ -46,12 +46,10 @@ pub(super) async fn create_api_token(
 ) -> SiteResult<site::CreatedApiToken> {
     let (caller, request) = service.split(request);
     let created = service.ops.create_api_token(&caller, request).await;
-    respond(
-        created.map(|(token, secret)| site::CreatedApiToken {
-            token: Some(token_to_proto(token)),
-            secret: secret.reveal(),
-        }),
-    )
+    respond(created.map(|(token, secret)| site::CreatedApiToken {
+        token: Some(token_to_proto(&service.ops, token)),
+        secret: secret.reveal(),
+    }))
 }
 
 pub(super) async fn list_api_tokens(
@@ -61,7 +59,7 @@ pub(super) async fn list_api_tokens(
     let (caller, request) = service.split(request);
     let page = Page::new("tokens", &request.page_token, request.page_size);
     let all = service.ops.api_tokens(&caller).await;
-    let listed = |token| site::ApiToken { suspended: service.ops.is_token_suspended(&token), ..token_to_proto(token) };
+    let listed = |token| token_to_proto(&service.ops, token);
     let page = all.and_then(|all| page.select(all.into_iter().map(listed), |token| token.name.clone()));
     respond(page.map(|(tokens, next_page_token)| site::ApiTokens { tokens, next_page_token }))
 }

@@ -1,9 +1,12 @@
 //! Tenants create and delete VPCs, and edit security groups.
 
-use anyhow::{Context as _, Result};
+use anyhow::{Context as _, Result, ensure};
+use app::ops::{Caller, Role};
 use proto::site::{
     CreateVpcRequest, DeleteVpcRequest, ListSecurityGroupsRequest, SecurityGroup, SecurityRule, site_server::Site as _,
 };
+
+use tonic::{Code, Request};
 
 use super::{
     calls::{as_tenant, ask, list_servers},
@@ -11,11 +14,29 @@ use super::{
 };
 use crate::{site::Site, tenants::TENANTS, year::events::tenants::GroupRule};
 
+/// The tenant sends its request twice, as after a lost response, and has to get one VPC.
 pub(super) async fn create_vpc(site: &mut Site, tenant: &str, name: &str, is_routed: bool) -> Result<()> {
     let virtualization = if is_routed { "fnn" } else { "etv" }.to_owned();
-    let request = as_tenant(tenant, CreateVpcRequest { name: name.to_owned(), virtualization, ..Default::default() });
+    let wanted = CreateVpcRequest { name: name.to_owned(), virtualization, ..Default::default() };
+    let key = site.world.tenants.requests.to_string();
+    let request = || {
+        let mut request = Request::new(wanted.clone());
+        request.extensions_mut().insert(Caller::new(Role::OfTenant(tenant.into()), None).with_request_key(Some(&key)));
+        request
+    };
     let operators = site.controller.operators.clone();
-    ask(site, &format!("{tenant} creates VPC {name}"), operators.create_vpc(request)).await.map(drop)
+    let created = ask(site, &format!("{tenant} creates VPC {name}"), operators.create_vpc(request())).await?;
+    if let Some(first) = created
+        && !site.controller.database.is_killed()
+    {
+        match site.call(operators.create_vpc(request())).await? {
+            Ok(second) => {
+                ensure!(second.get_ref().id == first.id, "a repeated request has created a second VPC {name}")
+            }
+            Err(status) => ensure!(status.code() != Code::AlreadyExists, "a repeated request is refused: {status}"),
+        }
+    }
+    Ok(())
 }
 
 pub(super) async fn delete_vpc(site: &mut Site, tenant: &str, name: &str) -> Result<()> {

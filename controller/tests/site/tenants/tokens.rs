@@ -1,0 +1,57 @@
+//! The tokens that tenants manage themselves.
+
+use serde_json::{Value, json};
+
+use super::{Client, Market, each};
+use crate::support::{Database, eventually};
+
+const DAY: u64 = 86_400;
+
+fn wanted(name: &str, valid_seconds: u64, renewable: bool) -> Value {
+    json!({ "name": name, "role": "tenant", "tenant": "acme", "valid_seconds": valid_seconds, "renewable": renewable })
+}
+
+async fn create(parent: &Client, request: Value) -> Client {
+    let created = parent.must("POST tokens", request).await;
+    Client { token: created["secret"].as_str().unwrap().to_owned(), ..parent.clone() }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_tenant_manages_its_tokens_within_the_limits_and_none_outlives_a_revocation() {
+    let Market { site, acme, globex, operator, .. } =
+        Market::with(&Database::sqlite(), "max_tokens = 4\nmax_token_days = 60").await;
+    let next = create(&acme, wanted("next", 60 * DAY, true)).await;
+    let ci = create(&next, wanted("ci", DAY, false)).await;
+    for (client, request, expected) in [
+        (&acme, wanted("long", 61 * DAY, false), "400 invalid"),
+        (&ci, wanted("long", 2 * DAY, false), "400 invalid"),
+        (&ci, wanted("lasting", 0, true), "403 forbidden"),
+        (&acme, json!({ "name": "x", "role": "operator" }), "403 forbidden"),
+        (&acme, json!({ "name": "x", "role": "tenant", "actions": ["tokens.renew"] }), "400 invalid"),
+        (&globex, wanted("x", 0, false), "403 forbidden"),
+        (&acme, wanted("acme", 0, false), "409 name_taken"),
+        (&operator, wanted("ci", 0, false), "409 name_taken"),
+    ] {
+        assert_eq!(client.refusal("POST tokens", request.clone()).await, expected, "{request}");
+    }
+    let job = create(&ci, json!({ "name": "job", "role": "tenant" })).await;
+    assert_eq!(job.get("caller").await["tenant"], "acme");
+    assert_eq!(acme.refusal("POST tokens", wanted("fifth", 0, false)).await, "429 limit_reached");
+    assert_eq!(each(&acme.get("tokens").await["tokens"], "created_by"), "the site token:next token:ci token:acme");
+    assert_eq!(globex.refusal("DELETE tokens/ci@acme", Value::Null).await, "404 not_found");
+    assert_eq!(acme.must("DELETE tokens/next", Value::Null).await["names"], json!(["next", "ci", "job"]));
+    assert_eq!(job.refusal("GET caller", Value::Null).await, "401 unauthenticated");
+
+    // An expired token does not keep its tenant from being deleted.
+    create(&acme, wanted("ci", 0, false)).await;
+    create(&operator, wanted("old", 1, false)).await;
+    let has_expired = async || each(&operator.get("tokens").await["tokens"], "expired").contains("true");
+    eventually("the token to expire", has_expired).await;
+    let refusal = operator.call("DELETE tenants/acme", Value::Null).await.1;
+    assert_eq!(refusal["message"], "tenant `acme` still has VPC `blue@acme`, token `acme`, token `ci@acme`");
+    for line in ["DELETE vpcs/blue@acme", "DELETE tokens/acme", "DELETE tenants/acme"] {
+        operator.must(line, Value::Null).await;
+    }
+    assert_eq!(each(&operator.get("tokens").await["tokens"], "name"), "globex");
+    site.daemon.stop().await;
+}
