@@ -252,6 +252,8 @@ async fn every_change_has_an_author_and_a_reason() {
     let hash = site.json("rules history").await["packs"][0]["hash"].as_str().unwrap()[..12].to_owned();
     let group = site.dir.path().join("web.yaml").display().to_string();
     fs::write(&group, "rules: [{direction: ingress, action: permit, protocol: any}]").unwrap();
+    let without_tests = site.dir.path().join("without-tests");
+    crate::support::copy_pack(&without_tests);
     let (mut made, report) = (Vec::new(), "the report of `ada` by WHO");
     for (line, host, what) in [
         ("vpc create blue --tenant acme --prefix 10.20.0.0/24", "", "created VPC blue"),
@@ -280,10 +282,19 @@ async fn every_change_has_an_author_and_a_reason() {
         ("host label host-1 pool=a", "host-1", "label pool: none → a"),
         ("host label host-1 pool=b", "host-1", "label pool: a → b"),
         ("dpu forget host-2-dpu0", "host-2", "forgot DPU host-2-dpu0"),
-        (&format!("rules rollback {hash} --yes"), "", &format!("activated rules {hash}")),
+        (&format!("rules apply {} --yes", without_tests.display()), "", &format!("activated rules {hash}")),
     ] {
         site.json(&format!("{line} --reason ticket-7")).await;
         made.push([host.to_owned(), what.to_owned(), "ticket-7".to_owned()]);
+    }
+    // These ask for what is so already.
+    for line in [
+        &format!("rules rollback {hash} --yes"),
+        "host label host-1 pool=b",
+        "host request host-1 host_reprovision --withdraw",
+        "security-group attach web --vpc blue",
+    ] {
+        site.json(&format!("{line} --reason ticket-7")).await;
     }
     made.reverse();
     let events = async |line: &str| {
