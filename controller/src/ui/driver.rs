@@ -8,6 +8,7 @@ use app::{
 };
 
 use super::sources::PageSources;
+use crate::api::viewer;
 
 const INTERVAL: Duration = Duration::from_secs(10);
 
@@ -30,9 +31,8 @@ impl Driver for CountsDriver {
     }
 
     async fn pass(&mut self) -> Result<(), PassError> {
-        if let Some(site) = self.0.cached_now() {
-            self.0.quiet_hosts().renew(&site, 2 * INTERVAL).await;
-        }
+        let site = self.0.view(&viewer()).await.map_err(PassError::other)?;
+        self.0.quiet_hosts().renew(&site, 2 * INTERVAL).await;
         Ok(())
     }
 }
