@@ -36,8 +36,6 @@ const DELIVERED_SERIAL: &str = "7XK2Q52";
 
 const BOOT_TIME: Duration = Duration::from_millis(500);
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
-/// Hosts that are set up before the start. The rules set the others up when a tenant gets one, which takes longer.
-const PREPARED_HOSTS: usize = 8;
 /// Threads for the agents of free hosts, which block while they write their files.
 const AGENT_THREADS: usize = 4;
 const MAX_RACK_SIZE: usize = 20;
@@ -65,6 +63,8 @@ pub(super) struct Host {
 /// All machines. Their BMCs run until the runtime ends.
 #[derive(Debug)]
 pub(super) struct Machines {
+    /// So many hosts are set up before the start. The rules set the others up when a tenant gets one, which takes longer.
+    prepared_count: usize,
     /// Those of the site file; at least one.
     pub(super) hosts: Vec<Host>,
     /// A host that the site does not know.
@@ -168,7 +168,7 @@ impl Host {
 
 impl Machines {
     /// Starts the BMCs of `count` hosts, and those of the spare machines.
-    pub(super) async fn start(count: usize, directory: &Path) -> Result<Self> {
+    pub(super) async fn start(count: usize, prepared_count: usize, directory: &Path) -> Result<Self> {
         let rack = |number: usize| number.div_ceil(count.div_ceil(2).clamp(1, MAX_RACK_SIZE));
         let mut hosts = Vec::new();
         for number in 1..=count {
@@ -184,6 +184,7 @@ impl Machines {
         let bootable = hosts.iter().chain([&spare, &delivered]);
         let bmcs = bootable.map(|host| (host.machine.id.clone(), host.machine.bmc.clone())).collect();
         let all = Self {
+            prepared_count,
             tpms: Arc::new(Tpms::new(bmcs, attestations)),
             hosts,
             delivered,
@@ -247,7 +248,7 @@ impl Machines {
 
     /// The hosts that were set up before the start.
     pub(super) fn prepared(&self) -> &[Host] {
-        &self.hosts[..self.hosts.len().min(PREPARED_HOSTS)]
+        &self.hosts[..self.hosts.len().min(self.prepared_count)]
     }
 
     /// The host that is stuck: the second, or the only one.

@@ -23,6 +23,9 @@ pub struct Options {
     /// Number of simulated hosts, each with one DPU.
     #[arg(long, value_name = "N", default_value_t = 8, value_parser = clap::value_parser!(u16).range(1..=2_000))]
     pub(super) hosts: u16,
+    /// How many of them start with their BIOS set up and their GPUs and InfiniBand ports known. More take longer to start.
+    #[arg(long, value_name = "N", default_value_t = 8, value_parser = clap::value_parser!(u16).range(8..=40))]
+    pub(super) prepared_hosts: u16,
     /// Port of the API; 0 chooses a free one. With another port than 1079, the other two default to 0 [default: 1079]
     #[arg(long)]
     port: Option<u16>,
@@ -95,6 +98,7 @@ mod tests {
                 dpf: false,
                 enforce_measured_boot: false,
                 hosts: 1,
+                prepared_hosts: 8,
                 port,
                 ui_port,
                 metrics_port: None,

@@ -61,7 +61,7 @@ pub async fn run(options: Options, listen: Option<SocketAddr>, rules: Option<Pat
     // Each host takes about six descriptors, and the usual soft limit is 1024.
     crate::listen::raise_file_limit();
     let machines = tokio::select! {
-        machines = Machines::start(options.hosts.into(), directory) => Arc::new(machines?),
+        machines = Machines::start(options.hosts.into(), options.prepared_hosts.into(), directory) => Arc::new(machines?),
         () = signals.end() => return Ok(()),
     };
     // No host can be allocated before an agent has read its ports.
