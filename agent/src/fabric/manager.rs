@@ -26,7 +26,7 @@ pub(super) struct Survey {
     pub(super) managers: Managers,
 }
 
-/// The subnet managers on the fabric. UFM lists none.
+/// The subnet managers on the fabric.
 #[derive(Debug, Default)]
 pub(super) struct Managers {
     pub(super) seen: Vec<SeenManager>,

@@ -28,6 +28,7 @@ mod simulated;
 #[cfg(feature = "simulated")]
 mod stepped;
 mod ufm;
+mod ufm_systems;
 mod wanted;
 
 use anyhow::Context as _;

@@ -201,13 +201,18 @@ impl OpenSm {
                 for lid in lids {
                     let guid = self.guid_of(lid).await;
                     let is_master = guid == Some(master);
-                    managers.seen.push(SeenManager { guid: guid.map_or(0, Guid::number), lid: lid.into(), is_master });
+                    managers.seen.push(SeenManager {
+                        guid: guid.map_or(0, Guid::number),
+                        lid: lid.into(),
+                        is_master,
+                        is_of_ufm: false,
+                    });
                 }
             }
             Err(why) => managers.fault = Some(format!("`saquery -s` fails ({})", without_process(&why))),
         }
         if managers.master().is_none() {
-            managers.seen.push(SeenManager { guid: master.number(), lid: 0, is_master: true });
+            managers.seen.push(SeenManager { guid: master.number(), lid: 0, is_master: true, is_of_ufm: false });
         }
         if let Err(why) = &self.own_ports {
             managers.fault = Some(format!("`ibstat -p` fails ({})", without_process(why)));

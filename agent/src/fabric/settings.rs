@@ -89,6 +89,9 @@ pub(super) struct UfmSettings {
     /// Without one, the secret is a token.
     pub(super) user: Option<String>,
     pub(super) secret_file: PathBuf,
+    /// UFM copies its partitions to the subnet managers with these GUIDs, although they run on other machines.
+    #[serde(default)]
+    pub(super) external_managers: Vec<Guid>,
 }
 
 fn state_dir() -> PathBuf {

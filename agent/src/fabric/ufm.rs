@@ -14,6 +14,7 @@ use super::{
     limits::Limits,
     manager::{FabricFault, Manager, Managers, Survey, are_default_keys, number, with_tables, without_tables},
     settings::UfmSettings,
+    ufm_systems::{self, System},
     wanted::{Members, Wanted},
 };
 use crate::https::Server;
@@ -107,7 +108,7 @@ impl Ufm {
 
     /// The body of a successful answer. No fault quotes one: that of the subnet manager's settings has its keys.
     async fn call(&self, method: Method, path: &str, body: Option<Value>) -> Result<hyper::body::Bytes, FabricFault> {
-        let UfmSettings { url, certificate, user, secret_file } = &self.settings;
+        let UfmSettings { url, certificate, user, secret_file, .. } = &self.settings;
         let fault =
             |why: &dyn std::fmt::Display| FabricFault(format!("the subnet manager, UFM at {url}, fails: {why}"));
         let uri: Uri = url.parse().map_err(|error| fault(&error))?;
@@ -164,6 +165,13 @@ impl Ufm {
             json!({ "pkey": key, "index0": true, "ip_over_ib": true, "mtu_limit": mtu.kib, "rate_limit": rate.gbps });
         if let Err(fault) = self.call(Method::POST, "/resources/pkeys/add", Some(body)).await {
             tracing::debug!("the partition {key} is not created in advance: {fault}");
+        }
+    }
+
+    async fn managers(&self) -> Managers {
+        match self.get::<Vec<System>>("/resources/systems").await {
+            Ok(systems) => ufm_systems::managers(&systems, &self.settings.external_managers),
+            Err(fault) => Managers { seen: Vec::new(), fault: Some(format!("they cannot be listed, as {fault}")) },
         }
     }
 
@@ -260,7 +268,7 @@ impl Manager for Ufm {
             openings: found.into_iter().filter_map(|(opening, is_so)| is_so.then_some(opening)).collect(),
             cables,
             has_tables: true,
-            managers: Managers::default(),
+            managers: self.managers().await,
         })
     }
 

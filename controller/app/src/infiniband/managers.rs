@@ -38,6 +38,8 @@ pub(super) enum Agent {
     Awaited,
     /// An agent of 0.4.0 reports, which does not say where it runs.
     Assumed,
+    /// UFM configures it, and UFM's agent reports.
+    OfUfm,
 }
 
 #[derive(Debug, Clone)]
@@ -64,6 +66,10 @@ fn report_of<'a>(reports: &[&'a FabricStatus], manager: Guid) -> Option<&'a Fabr
     reports.iter().copied().find(|report| report.own_ports.contains(&manager.number()))
 }
 
+fn has_looked_for_managers(report: &FabricStatus) -> bool {
+    !report.managers.is_empty() || !report.managers_fault.is_empty()
+}
+
 impl Census {
     /// `reports` are those of the agents that are not silent, the newest first. `rented_host` names the host of a port,
     /// if a tenant has it.
@@ -79,9 +85,10 @@ impl Census {
             None if is_starting && known.contains(&guid) => Agent::Awaited,
             None => Agent::Missing,
         };
-        let lists = || reports.iter().filter(|report| report.is_read && !report.managers.is_empty());
+        let lists = || reports.iter().filter(|report| report.is_read && has_looked_for_managers(report));
         let list = lists().find(|report| is_of_master(report)).or_else(|| lists().next());
-        let mut unplaced = reports.iter().find(|report| report.own_ports.is_empty());
+        let unplaced = reports.iter().find(|report| report.own_ports.is_empty());
+        let mut older = unplaced.filter(|report| !has_looked_for_managers(report));
 
         let mut census = Self::default();
         census.named_openings.extend(unplaced.iter().flat_map(|report| report.openings.clone()));
@@ -91,9 +98,9 @@ impl Census {
         for seen in list.iter().flat_map(|report| &report.managers) {
             let guid = Guid::new(seen.guid);
             let role = if seen.is_master { Role::Master } else { Role::Standby };
-            let mut agent = guid.map_or(Agent::Missing, agent_of);
+            let mut agent = if seen.is_of_ufm { Agent::OfUfm } else { guid.map_or(Agent::Missing, agent_of) };
             let host = if agent == Agent::Missing { guid.and_then(&rented_host) } else { None };
-            if agent == Agent::Missing && host.is_none() && unplaced.take().is_some() {
+            if agent == Agent::Missing && host.is_none() && older.take().is_some() {
                 agent = Agent::Assumed;
             }
             if let Some(report) = guid.and_then(|guid| report_of(reports, guid)) {
@@ -168,7 +175,7 @@ impl Manager {
             Role::Unknown => "unknown",
         };
         let agent = match self.agent {
-            Agent::Reporting => "reporting",
+            Agent::Reporting | Agent::OfUfm => "reporting",
             Agent::Failing => "failing",
             Agent::Missing => "missing",
             Agent::Awaited => "awaited",
@@ -233,6 +240,19 @@ mod tests {
         let older = FabricStatus { is_read: true, ..Default::default() };
         assert_eq!(dangers(&[&older, &status(1, &[1, 2])]), [""; 0]);
         assert_eq!(dangers(&[&older, &status(1, &[1, 2, 3])]).len(), 1);
+    }
+
+    #[test]
+    fn ufms_agent_stands_only_for_the_managers_that_ufm_configures() {
+        let mut report = FabricStatus { own_ports: Vec::new(), ..status(1, &[1, 2]) };
+        report.managers[0].is_of_ufm = true;
+        assert_eq!(dangers(&[&report]), ["0x0000000000000002 has none"]);
+        report.managers[1].is_of_ufm = true;
+        assert_eq!(dangers(&[&report]), [""; 0]);
+        // A server of UFM that has left returns with UFM's partitions, so no host has to wait for it.
+        assert!(Census::of(&[&report], &BTreeSet::new(), false, |_| None).attended().is_empty());
+        let blind = FabricStatus { managers: Vec::new(), managers_fault: "no list".to_owned(), ..report };
+        assert_eq!(dangers(&[&blind]), ["no list"]);
     }
 
     #[test]

@@ -87,7 +87,7 @@ pub(super) mod tests {
 
     /// Returns a report of the agent on the port `own`. The first of `managers` is the master.
     pub(in crate::infiniband) fn status(own: u64, managers: &[u64]) -> FabricStatus {
-        let seen = |guid: &u64| SeenManager { guid: *guid, lid: 7, is_master: *guid == managers[0] };
+        let seen = |guid: &u64| SeenManager { guid: *guid, lid: 7, is_master: *guid == managers[0], is_of_ufm: false };
         let managers = managers.iter().map(seen).collect();
         FabricStatus { own_ports: vec![own], managers, is_read: true, is_configured: true, ..Default::default() }
     }

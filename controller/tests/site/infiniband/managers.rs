@@ -16,7 +16,10 @@ const MASTER: u64 = 0xa1;
 const STANDBY: u64 = 0xa2;
 
 fn report(own: u64, managers: &[u64]) -> FabricStatus {
-    let managers = managers.iter().map(|&guid| SeenManager { guid, lid: 1, is_master: guid == MASTER }).collect();
+    let managers = managers
+        .iter()
+        .map(|&guid| SeenManager { guid, lid: 1, is_master: guid == MASTER, is_of_ufm: false })
+        .collect();
     FabricStatus {
         own_ports: vec![own],
         managers,

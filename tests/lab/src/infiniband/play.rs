@@ -315,6 +315,10 @@ impl Lab {
         self.site.until("UFM to have all members", |_| {
             Ok(ufm.lock().partitions.values().map(BTreeSet::len).sum::<usize>() == members)
         })?;
+        ufm.lock().has_standby_in_switch = true;
+        self.site.until_said("ib status", "0x0002c90300000002 has none")?;
+        ufm.lock().has_standby_in_switch = false;
+        self.site.until("the fabric to be closed", |site| Ok(site.json("ib status")?["openings"] == json!([])))?;
         self.ufm = Some(ufm);
         self.judge()
     }

@@ -32,6 +32,8 @@ pub(super) struct Fabric {
     pub(super) partitions: BTreeMap<String, BTreeSet<String>>,
     /// A partition without an entry has UFM's defaults.
     pub(super) limits: BTreeMap<String, Value>,
+    /// A switch runs a subnet manager that stands by.
+    pub(super) has_standby_in_switch: bool,
     /// What it answers to everything instead.
     pub(super) outage: Option<(StatusCode, &'static str)>,
 }
@@ -49,6 +51,7 @@ impl Ufm {
             peers: BTreeMap::new(),
             partitions: BTreeMap::new(),
             limits: BTreeMap::new(),
+            has_standby_in_switch: false,
             outage: None,
         })));
         ufm.lock().program()?;
@@ -103,6 +106,15 @@ impl Fabric {
             ("GET", "/app/smconf") => Value::from_iter(KEYS),
             // The clients. A guess: a port without a link is listed as `Down`.
             ("GET", "/resources/ports?sys_type=Computer") => self.ports.iter().enumerate().map(port).collect(),
+            // The fields and their values are those that the UFM client of IBM's CAST documents. That `hasSM` means a
+            // standby is a guess.
+            ("GET", "/resources/systems") => {
+                let switch_mode = if self.has_standby_in_switch { "hasSM" } else { "noSM" };
+                json!([
+                    { "guid": "0002c90300000001", "sm_mode": "activeSM", "server_operation_mode": "Stand_Alone" },
+                    { "guid": "0002c90300000002", "sm_mode": switch_mode, "server_operation_mode": "Switch" },
+                ])
+            }
             // The guide: an object by key.
             ("GET", "/resources/pkeys?guids_data=true") => self
                 .partitions
