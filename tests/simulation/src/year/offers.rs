@@ -74,8 +74,9 @@ impl FreeFleet {
 
     /// Suspects a change that has taken all of them. If one was rented or has broken, no single change has.
     pub(super) fn judge(&mut self, site: &Site, shown: &Shown, idle: &[usize]) {
-        // A rented host is idle again after its release, but not through the change.
-        if self.0.iter().any(|at| is_rented(site, *at)) {
+        // A host is idle for a while after its release or its repair, but not through the change.
+        let is_broken = |at: &usize| !shown.is_on_offer(*at) && !idle.contains(at);
+        if self.0.iter().any(|at| is_rented(site, *at) || is_broken(at)) {
             self.0.clear();
         }
         if self.0.len() < SMALLEST_FLEET || !self.0.iter().all(|at| idle.contains(at)) {
