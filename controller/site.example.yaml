@@ -26,7 +26,8 @@ network:
     - {name: ntp, address: 10.180.61.123, protocol: udp, ports: 123}
   # nameservers: [10.180.61.53]   # for hosts, by DHCP; they need no entry in `services`
   # ntp_servers: [10.180.61.123]
-  # controllers: ["https://10.180.61.2:1079"]  # where DPUs call the controller and its standbys
+  # controller_address: 10.180.61.2
+  # controllers: ["https://controller_address:1079"]  # where DPUs call the controller and its standbys
   anycast_site_prefixes: []
   vpc_isolation: mutual           # or open
   virtualization: etv             # default for VPCs: etv or fnn

@@ -16,7 +16,7 @@ use super::{
     error::ServeError,
     first_release, fit, identities, inputs, management_dhcp, missing_services,
     new_site::{self, NewSiteError},
-    rehearsal, services,
+    own_address, rehearsal, services,
     site_input::SiteInput,
     sockets::cannot_listen,
     standby,
@@ -35,7 +35,10 @@ pub(super) enum Wanted {
 /// the database.
 pub async fn check_config(config: &Config) -> Vec<(&'static str, Checked)> {
     match inputs::read_site_file(config).await {
-        Ok(file) => check_with(config, Ok(file.as_ref()), Wanted::Everything).await,
+        Ok(file) => match Box::pin(own_address::with_own_address(config)).await {
+            Ok(config) => check_with(&config, Ok(file.as_ref()), Wanted::Everything).await,
+            Err(error) => vec![("boot", Checked::Wrong(error))],
+        },
         Err(error) => check_with(config, Err(error), Wanted::Everything).await,
     }
 }

@@ -19,7 +19,10 @@ pub(super) fn check(config: &Config, servers: &SiteServers) -> Vec<(&'static str
     let mut found = Vec::new();
     if let Some(boot) = &config.boot {
         let host = boot.controller_url.as_ref().unwrap_or(&boot.url).host();
-        found.extend(unnamed(config, host, "discovery images").map(|fault| ("boot", wrong(fault))));
+        // The word is still there if the site file cannot be read.
+        if host != SiteServers::CONTROLLER_ADDRESS {
+            found.extend(unnamed(config, host, "discovery images").map(|fault| ("boot", wrong(fault))));
+        }
     }
     found.extend(config.dpu_install.iter().flat_map(|files| of_dpus(config, files)).map(|one| ("dpu_install", one)));
     match check_servers(config, servers) {
@@ -32,6 +35,16 @@ pub(super) fn check(config: &Config, servers: &SiteServers) -> Vec<(&'static str
 /// Returns the warnings about the site file's servers. It fails if new DPUs would know no controller.
 pub(super) fn check_servers(config: &Config, servers: &SiteServers) -> Result<Vec<String>, String> {
     let mut warnings = refusals_by_dpus(config, &servers.controllers);
+    if let Some(address) = servers.controller_address
+        && let Some(boot) = &config.boot
+        && boot.url.address().is_some_and(|announced| announced != address)
+    {
+        warnings.push(format!(
+            "hosts are sent to {}, not to {address}: a `boot.url` with the host `controller_address` follows the site \
+             file at the controller's next start",
+            boot.url
+        ));
+    }
     let mut overrides = |setting: &str, key: &str| warnings.push(format!("{setting} comes before `network.{key}`"));
     if let Some(dhcp) = &config.management_dhcp {
         if !dhcp.dns_servers.is_empty() && !servers.nameservers.is_empty() {

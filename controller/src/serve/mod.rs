@@ -24,6 +24,7 @@ mod missing_services;
 mod new_site;
 mod only_leader;
 mod open_site;
+mod own_address;
 mod rehearsal;
 mod samples;
 mod services;
@@ -75,6 +76,7 @@ pub(crate) async fn serve_as(
 /// As for a first start.
 pub async fn create_site(config: Config) -> Result<String, ServeError> {
     let config = Config { new_site: true, standby: false, ..config };
+    let config = Box::pin(own_address::with_own_address(&config)).await?;
     let OpenSite { site, lock, .. } = open_site::open(&config).await?;
     let store = site.store();
     let hosts = store.cached().await?.host_ids().len();

@@ -151,16 +151,21 @@ fn the_first_racks_site_passes_its_check_and_a_part_that_does_not_fit_is_named()
     assert!(!checked.contains("example's value") && !checked.contains("wait until"), "{checked}");
 
     edit("dpu-agent.toml", "[dhcp]\n", "[dhcp]\nnameservers = ['192.0.2.53']\n")?;
-    edit("site.yaml", "https://10.180.61.80", "https://moved.site.example")?;
+    edit("site.yaml", "https://controller_address", "https://moved.site.example")?;
     let checked = must(folder, check)?;
     for warning in ["still has the example's value", "before `network.nameservers`", "--replace moved.site.example"] {
         assert!(checked.contains(warning), "{warning}: {checked}");
     }
     edit("site.yaml", "  controllers:", "  # controllers:")?;
-    edit("site-controller.toml", "http://10.180.61.80", "http://10.180.61.81")?;
+    edit("site.yaml", "controller_address: 10.180.61.80", "controller_address: 10.180.61.81")?;
     let (code, output) = run(folder, check)?;
     assert!(code == Some(1) && output.contains("sitectl pki issue controller --replace 10.180.61.81"), "{output}");
     assert!(output.contains("new DPUs need `controller`"), "{output}");
+    assert!(output.contains("hosts boot from http://10.180.61.81:8080"), "{output}");
+    edit("site.yaml", "  controller_address:", "  # controller_address:")?;
+    assert!(run(folder, check)?.1.contains("services[0].address: needs `network.controller_address`"));
+    edit("site.yaml", "address: controller_address", "address: 10.180.61.80")?;
+    assert!(run(folder, check)?.1.contains("boot.url: needs `network.controller_address`"));
     Ok(())
 }
 

@@ -1,4 +1,4 @@
-//! `nameservers`, `ntp_servers` and `controllers` in the site file's `network`.
+//! `nameservers`, `ntp_servers`, `controller_address` and `controllers` in the site file's `network`.
 
 use std::net::IpAddr;
 
@@ -15,11 +15,22 @@ const MAX_SERVERS: usize = 8;
 /// Reads the servers, and adds those that hosts use to the services of `network`. Errors are recorded.
 ///
 /// A site without a list of services gets none, as the list also closes the walls round the admin network.
-pub(super) fn read(section: &Section<'_>, network: Option<&mut SiteNetwork>) -> SiteServers {
+pub(super) fn read(
+    section: &Section<'_>,
+    network: Option<&mut SiteNetwork>,
+    controller_address: Option<IpAddr>,
+) -> SiteServers {
     let mut servers = SiteServers::default();
     servers.nameservers = entries(section, "nameservers", |text| address(text, network.as_deref()));
     servers.ntp_servers = entries(section, "ntp_servers", |text| address(text, network.as_deref()));
-    servers.controllers = entries(section, "controllers", |text| controller(text, network.as_deref()));
+    servers.controller_address = controller_address;
+    if let Some(Err(fault)) = controller_address.map(|address| check_callable(address, network.as_deref())) {
+        section.fault(SiteServers::CONTROLLER_ADDRESS, fault);
+    }
+    servers.controllers = entries(section, "controllers", |text| {
+        let url = servers.fill_in(text).map_err(|error| error.to_string())?;
+        controller(&url, network.as_deref())
+    });
     let with_tls = servers.controllers.iter().filter(|url| url.starts_with("https:")).count();
     if with_tls > 0 && with_tls < servers.controllers.len() {
         section.fault("controllers", "has both http:// and https://");
@@ -81,12 +92,16 @@ fn controller(text: &str, network: Option<&SiteNetwork>) -> Result<String, Strin
         return Err(EXPECTED.to_owned());
     }
     if let Some(address) = address_in(&origin) {
-        if address.is_unspecified() || address.is_multicast() {
-            return Err(format!("{address} is not an address that DPUs can call"));
-        }
-        check_pools(address, network)?;
+        check_callable(address, network)?;
     }
     Ok(origin)
+}
+
+fn check_callable(address: IpAddr, network: Option<&SiteNetwork>) -> Result<(), String> {
+    if address.is_unspecified() || address.is_multicast() {
+        return Err(format!("{address} is not an address that DPUs can call"));
+    }
+    check_pools(address, network)
 }
 
 fn check_pools(address: IpAddr, network: Option<&SiteNetwork>) -> Result<(), String> {

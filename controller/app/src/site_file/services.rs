@@ -4,7 +4,7 @@ use std::net::IpAddr;
 
 use fleet::{
     SecurityRule,
-    network::{BGP, Claim, Claims, Holder, parse_rule},
+    network::{BGP, Claim, Claims, Holder, NoControllerAddress, SiteServers, parse_rule},
 };
 use ipnet::IpNet;
 use proto::site;
@@ -20,13 +20,18 @@ const MAX_RULES: usize = 2 * MAX_SERVICES;
 
 /// The services as rules that permit them; `None` if the key is absent. Errors are recorded. `pools` are the prefixes
 /// whose addresses the site gives to hosts and DPUs.
-pub(super) fn read(network: &Section<'_>, pools: &Claims, route_servers: &[IpAddr]) -> Option<Vec<SecurityRule>> {
+pub(super) fn read(
+    network: &Section<'_>,
+    pools: &Claims,
+    route_servers: &[IpAddr],
+    controller_address: Option<IpAddr>,
+) -> Option<Vec<SecurityRule>> {
     let listed = network.sections(LIST);
     if listed.len() > MAX_SERVICES {
         network.fault(LIST, format_args!("has {} entries, more than {MAX_SERVICES}", listed.len()));
     }
     let checked = |section| {
-        let rules = service(section, pools)?;
+        let rules = service(section, pools, controller_address)?;
         if let Some(server) = route_servers.iter().find(|server| rules.iter().any(|rule| opens_bgp(rule, **server))) {
             section.fault("ports", format_args!("must leave out BGP (TCP {BGP}) of the route server {server}"));
         }
@@ -45,9 +50,17 @@ fn opens_bgp(service: &SecurityRule, at: IpAddr) -> bool {
     service.packets().contains(&session)
 }
 
-fn service(section: &Section<'_>, pools: &Claims) -> Option<Vec<SecurityRule>> {
+fn service(section: &Section<'_>, pools: &Claims, controller_address: Option<IpAddr>) -> Option<Vec<SecurityRule>> {
     section.only(&["name", "address", "protocol", "ports"]);
-    let (name, address) = (section.required::<String>("name"), section.required::<String>("address")?);
+    let name = section.required::<String>("name");
+    let mut address = section.required::<String>("address")?;
+    if address == SiteServers::CONTROLLER_ADDRESS {
+        let Some(controller_address) = controller_address else {
+            section.fault("address", NoControllerAddress::default());
+            return None;
+        };
+        address = controller_address.to_string();
+    }
     let Ok(prefix) = address
         .parse::<types::Address>()
         .map(|one| IpNet::from(one.0))

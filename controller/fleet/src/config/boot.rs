@@ -17,7 +17,8 @@ pub struct Boot {
     /// Address of its HTTP server. It identifies hosts by their source address, so no proxy or NAT may hide that.
     #[serde(default = "default_listen")]
     pub listen: SocketAddr,
-    /// How hosts reach it, e.g. `http://10.180.61.80:8080`.
+    /// How hosts reach it, e.g. `http://10.180.61.80:8080`. The host `controller_address` stands for that key of the site
+    /// file.
     pub url: ServerUrl,
     /// Directory with `ARCH/ipxe.efi`, `ARCH/vmlinuz` and `ARCH/initrd.img`, where ARCH is `x86_64` or `aarch64`. Anybody
     /// who reaches the service can read all files in it.

@@ -31,7 +31,7 @@ fn list(values: impl IntoIterator<Item = impl Display>) -> String {
 }
 
 /// The package's settings with the site's parts. `state` is the directory that the controller writes to.
-pub(super) fn settings(Answers { address, more, .. }: &Answers, state: &Path) -> String {
+pub(super) fn settings(Answers { more, .. }: &Answers, state: &Path) -> String {
     let path = |name: &str| json!(state.join(name).display().to_string());
     let database = json!(format!("sqlite:{}", state.join("site.db").display()));
     let mut text = PACKAGED
@@ -40,7 +40,7 @@ pub(super) fn settings(Answers { address, more, .. }: &Answers, state: &Path) ->
         .replace("\"/var/lib/site-controller/bmc-logins.json\"", &path("bmc-logins.json").to_string())
         .replace("# uefi_password_file", "uefi_password_file")
         .replace("# dpu_bmc", "dpu_bmc");
-    text += &format!("\n[boot]\nurl = \"http://{address}:8080\"\ndirectory = {}\n", path("boot"));
+    text += &format!("\n[boot]\nurl = \"http://controller_address:8080\"\ndirectory = {}\n", path("boot"));
     if more.external_dpu_install {
         text += "external_dpu_install = true\n";
     } else {
@@ -66,6 +66,7 @@ pub(super) fn site_file(Answers { address, host, asn, admin, loopback, tenants, 
         }
     }
     let walled = list(walled);
+    let host = if *host == address.to_string() { "controller_address" } else { host };
     let dns = list(more.dns.iter().map(|server| server.address));
     let ntp = list(more.ntp.iter().map(|server| server.address));
     let route_servers = list(&more.route_servers);
@@ -79,6 +80,8 @@ network:
   vlan_pool: {{first: 100, last: 3999}}
   route_servers: {route_servers}
   # These reach the DPUs by `sitectl rollout apply --site-file`; see docs/site-servers.md.
+  # The word `controller_address` stands for this address below, and in the controller's `boot.url`.
+  controller_address: {address}
   controllers: [\"https://{host}:1079\"]
   nameservers: {dns}
   ntp_servers: {ntp}
@@ -86,8 +89,8 @@ network:
   # Tenants reach nothing in these but their own VPC, the name and time servers, and the services below.
   site_fabric_prefixes: {walled}
   services:
-    - {{name: boot, address: {address}, protocol: tcp, ports: 8080}}
-    - {{name: controller, address: {address}, protocol: tcp, ports: 1079}}
+    - {{name: boot, address: controller_address, protocol: tcp, ports: 8080}}
+    - {{name: controller, address: controller_address, protocol: tcp, ports: 1079}}
 "
     )
 }
