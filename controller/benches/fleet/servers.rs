@@ -21,7 +21,7 @@ pub(crate) async fn measure(daemon: &Daemon, tenants: usize, figures: &mut Figur
     for number in 0..tenants {
         let (tenant, [.., high, low]) = (format!("tenant-{number}"), number.to_be_bytes());
         let (quota, blocks) = ([("untyped".to_owned(), 100)].into(), vec![format!("10.{}.{low}.0/24", 112 + high)]);
-        client.create_tenant(CreateTenantRequest { name: tenant.clone(), quota, blocks }).await?;
+        client.create_tenant(CreateTenantRequest { name: tenant.clone(), quota, blocks, ..Default::default() }).await?;
         let vpc =
             CreateVpcRequest { name: tenant.clone(), tenant_organization_id: tenant.clone(), ..Default::default() };
         client.create_vpc(vpc).await?;

@@ -19,5 +19,6 @@ mod unworkable;
 mod updates;
 mod vlans;
 mod vpc_holders;
+mod vpc_settings;
 mod vpcs;
 mod wishes;
