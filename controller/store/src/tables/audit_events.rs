@@ -140,7 +140,7 @@ impl Tx {
             Err(several) => self.inner.write_all(&several).await,
         }?;
         for (tenant, notice) in std::mem::take(&mut self.tenant_notices) {
-            let row = ADD.row(&Uuid::new_v4().to_string()).int(at).text(NOTICE).text(NOTICE_AUTHOR).text(&notice);
+            let row = ADD.row(Uuid::new_v4().to_string()).int(at).text(NOTICE).text(NOTICE_AUTHOR).text(&notice);
             self.inner.write(row.text("").text(&author.call).text(&tenant)).await?;
         }
         Ok(Some(what))
