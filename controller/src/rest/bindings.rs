@@ -40,8 +40,8 @@ impl Binding {
         };
         let mut query = if has_body { Vec::new() } else { FieldPath::all_of(&rpc.input()) };
         query.retain(|field| variables.iter().all(|(_, variable)| variable.name != field.name));
-        // A list can share its request's message with calls that have no pages.
-        if rpc.output().get_field_by_name("next_page_token").is_none() {
+        // A list can share its request's message with calls that have no pages. Released streams accept these fields.
+        if rpc.output().get_field_by_name("next_page_token").is_none() && !rpc.is_server_streaming() {
             query.retain(|field| !PAGE_FIELDS.contains(&field.name.as_str()));
         }
         let item = text("response_body").map(|name| {
