@@ -12,14 +12,14 @@ use proto::site::BmcSpec;
 use store::{ExpectedHost, LoginAttempt, LoginOutcome};
 use types::Timestamp;
 
+use crate::inventory::DEFAULT_BMC_USER;
+
 /// Failures that a BMC may see within [`WINDOW`].
 const MAX_FAILURES: usize = 2;
 /// Longer than BMCs count failures.
 const WINDOW: Duration = Duration::from_secs(30 * 60);
 /// BMCs that may refuse guessed credentials, for each host that lists them, and once more.
 const REFUSALS_PER_HOST: usize = 4;
-/// The user of a password that is listed without one.
-const DEFAULT_USER: &str = "root";
 
 /// User and password. They are not `Debug`.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -32,7 +32,7 @@ impl Credentials {
     /// Those of a listed BMC, if it has a password.
     pub(super) fn of(bmc: Option<&BmcSpec>) -> Option<Self> {
         let bmc = bmc.filter(|bmc| !bmc.password.is_empty())?;
-        let username = if bmc.username.is_empty() { DEFAULT_USER } else { &bmc.username };
+        let username = if bmc.username.is_empty() { DEFAULT_BMC_USER } else { &bmc.username };
         Some(Self { username: username.to_owned(), password: bmc.password.clone() })
     }
 

@@ -35,6 +35,9 @@ pub use expected::{ExpectedEntries, expect_hosts, plan_expected};
 pub use selector::Selector;
 pub(crate) use undone::undone_by;
 
+/// A BMC whose password is given without a user has this one.
+pub(crate) const DEFAULT_BMC_USER: &str = "root";
+
 /// Numbers of hosts that were added, changed and left unchanged.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct AddedHosts {

@@ -44,6 +44,8 @@ pub struct Operations {
     pub(super) growth: GrowthWatch,
     /// Held while hosts are chosen for servers.
     pub(super) placing: Arc<Mutex<()>>,
+    /// An update of a host holds this from its read to its write, so that it does not undo another one.
+    pub(super) updating_host: Arc<Mutex<()>>,
     quiet_hosts: Arc<QuietHosts>,
     pub(super) capacity: Arc<Mutex<Option<LastCount>>>,
 }
@@ -66,6 +68,7 @@ impl Operations {
             fabric: Exchange::default(),
             growth: GrowthWatch::default(),
             placing: Arc::default(),
+            updating_host: Arc::default(),
             capacity: Arc::default(),
         }
     }

@@ -1,5 +1,8 @@
 //! The verbs of `sitectl host` that correct, cordon and remove hosts.
 
+use proto::site::{UpdateHostRequest, site_client::SiteClient};
+use tonic::transport::Channel;
+
 use super::Desk;
 
 impl Desk {
@@ -45,6 +48,21 @@ async fn an_update_keeps_what_it_does_not_name_and_touches_no_other_host() {
     assert_eq!(expected.len(), 1);
     let spec = &expected[0].spec;
     assert_eq!([&spec.name, &spec.rack, &spec.bmc.as_ref().unwrap().password], ["gpu-3", "r7", "first-word"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn updates_at_the_same_time_keep_each_others_changes() {
+    let desk = Desk::start(1).await;
+    let client = SiteClient::new(Channel::from_shared(desk.url.clone()).unwrap().connect_lazy());
+    let mut updates = tokio::task::JoinSet::new();
+    for key in ["a", "b", "c", "d"] {
+        let mut client = client.clone();
+        let labels = [(key.to_owned(), "set".to_owned())].into();
+        let request = UpdateHostRequest { host: "host-1".to_owned(), labels, ..Default::default() };
+        updates.spawn(async move { client.update_host(request).await.unwrap() });
+    }
+    updates.join_all().await;
+    desk.check_lines(&[("host list -l a=set,b=set,c=set,d=set -o name", 0, "host-1")]);
 }
 
 #[tokio::test(flavor = "multi_thread")]

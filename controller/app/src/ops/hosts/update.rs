@@ -8,7 +8,7 @@ use proto::site::{BmcSpec, DpuSpec, HostPlan, HostSpec, UpdateHostRequest};
 use store::ExpectedHost;
 
 use crate::{
-    inventory::{complete_known, description_of},
+    inventory::{DEFAULT_BMC_USER, complete_known, description_of},
     ops::{
         caller::{Caller, Permission},
         context::Operations,
@@ -18,13 +18,11 @@ use crate::{
     site_file::is_expected,
 };
 
-/// A BMC that gets its first password has this user, as with `sitectl host create`.
-const DEFAULT_USER: &str = "root";
-
 impl Operations {
     /// Changes what the request names of a host or an expected host, and returns the changes.
     pub async fn update_host(&self, caller: &Caller, request: &UpdateHostRequest) -> Result<HostPlan, OpError> {
         caller.require(Permission::Operate)?;
+        let _turn = self.updating_host.lock().await;
         let site = self.store.cached().await?;
         let expected = self.store.read().await?.expected_hosts().await?;
         let described = [match cached_host(&site, &request.host) {
@@ -69,7 +67,7 @@ fn set_login(bmc: &mut BmcSpec, given_password: Option<&str>) {
     if let Some(password) = given_password {
         password.clone_into(&mut bmc.password);
         if bmc.username.is_empty() {
-            DEFAULT_USER.clone_into(&mut bmc.username);
+            DEFAULT_BMC_USER.clone_into(&mut bmc.username);
         }
     } else if !bmc.url.is_empty() {
         bmc.username.clear();
