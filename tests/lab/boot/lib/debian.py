@@ -47,7 +47,7 @@ def attempt(script: str) -> subprocess.CompletedProcess[str]:
     pid = PID_FILE.read_text()
     systemd = Path(f"/proc/{pid}/task/{pid}/children").read_text().split()[-1:] or ["0"]
     enter = ["nsenter", "--all", "--target", *systemd, "env", "-i", f"--chdir={site.DIRECTORY}"]
-    command = [*enter, "PATH=/usr/sbin:/usr/bin", "sh", "-ec", script]
+    command = [*enter, "PATH=/usr/sbin:/usr/bin", "HOME=/root", "sh", "-ec", script]
     return subprocess.run(
         command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True
     )
@@ -57,9 +57,9 @@ def has_booted() -> bool:
     return attempt("systemctl is-active multi-user.target").returncode == 0
 
 
-def show(script: str, before: str = "") -> str:
+def show(script: str) -> str:
     """Runs a script that has to succeed, and puts it into the transcript with its output."""
-    ended = attempt(f"{before}\n{script}")
+    ended = attempt(script)
     say(f"{textwrap.indent(script.rstrip(), '# ')}\n{ended.stdout}")
     if ended.returncode != 0:
         journal = attempt("journalctl --no-pager --lines 30 --unit site-controller --unit kea-dhcp4-server").stdout

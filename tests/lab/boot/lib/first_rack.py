@@ -21,7 +21,6 @@ PORTS = {
     "dpu-bmc": ("02:bf:02:00:00:01", FACTS["dpu_bmc_address"]),
 }
 SERVED = Path("www/debian-13-generic-amd64.qcow2")
-EXPORT = Path("export")
 
 
 def commands(step: int, old: str = "", new: str = "") -> str:
@@ -33,10 +32,6 @@ def commands(step: int, old: str = "", new: str = "") -> str:
     return block.replace(old, new)
 
 
-def operate(script: str) -> str:
-    return debian.show(script, before=EXPORT.read_text())
-
-
 def new_site(watch: Watch) -> None:
     """steps 1 to 4: the package is installed on a new Debian, and the site is written and started"""
     site.wire()
@@ -46,8 +41,7 @@ def new_site(watch: Watch) -> None:
     watch.until("Debian has booted", debian.has_booted)
     debian.show(f"dpkg --install {debian.PACKAGE}")
     # The lab's fabric has a route server, and its DPU is a model.
-    written = debian.show(commands(2, "eth1", "eth1 --route-servers 10.180.61.5 --external-dpu-install"))
-    EXPORT.write_text(next(line for line in written.splitlines() if line.lstrip().startswith("export ")))
+    debian.show(commands(2, "eth1", "eth1 --route-servers 10.180.61.5 --external-dpu-install"))
     debian.show(commands(3, "agent/host/build-image", f"cp -rT {images.DISCOVERY}"))
     debian.show("cat more-settings.toml >>/etc/site-controller/site-controller.toml")
     check("\nwarning" not in debian.show(commands(4)), "`check-config` has no warning")
@@ -76,10 +70,10 @@ def discover(watch: Watch) -> None:
     plug_in("dpu-bmc")
     row = ";".join([HOST, FACTS["serial"], FACTS["bmc_mac"], os.environ["BMC_USER"], os.environ["BMC_PASSWORD"]])
     site.write_secret(Path("delivery.csv"), f"Name;Serial;BMC MAC;BMC User;BMC Password\n{row}\n")
-    operate(commands(5, "delivery.xlsx", "delivery.csv"))
+    debian.show(commands(5, "delivery.xlsx", "delivery.csv"))
     watch.until("the host is found", lambda: watch.state)
     check(site.ask(f"host show {HOST}")["bmc_url"].startswith("https://10.180.5"), "its BMC was found by its lease")
-    operate("sitectl lease list")
+    debian.show("sitectl lease list")
     (dpu,) = site.ask("dpu status")["dpus"]
     site.start_agent(dpu["machine_id"], run(SERVICES, f"sitectl dpu token {HOST}"))
 
@@ -99,12 +93,12 @@ def login(watch: Watch) -> None:
     Path("SHA512SUMS").write_text(f"{digest(images.TENANT, 'sha512')}  {SERVED.name}\n")
     site.IMAGE_SERVER.start(f"python3 -m http.server --bind 198.51.100.1 --directory {SERVED.parent} 80")
     run(OUTSIDE, "ssh-keygen -q -t ed25519 -N '' -f tenant")
-    operate(commands(7))
+    debian.show(commands(7))
     create, wait = commands(8, "https://images.example", "http://198.51.100.1").rstrip().rsplit("\n", 1)
-    operate(create)
+    debian.show(create)
     watch.until("the instance is ready", lambda: instance_state() in ("failed", "ready"))
-    operate(wait)
-    address = re.findall(r"10\.20\.1\.\d+", operate("sitectl instance list"))[0]
+    debian.show(wait)
+    address = re.findall(r"10\.20\.1\.\d+", debian.show("sitectl instance list"))[0]
     watch.until("SSH answers", lambda: attempt(OUTSIDE, ssh("true", "tenant", address)).returncode == 0)
     serial = show(OUTSIDE, ssh("sudo cat /sys/class/nvme/*/serial", "tenant", address))
     check("NVME0001" in serial, "the tenant is logged in to their host")
