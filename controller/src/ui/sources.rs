@@ -31,6 +31,7 @@ pub(crate) struct PageSources {
     pub(super) maps: MapCache,
     pub(super) indexes: Indexes,
     pub(super) bmc_readings: BmcReadings,
+    pub(super) reads_power_of_listed_hosts: bool,
 }
 
 impl PageSources {
@@ -51,6 +52,7 @@ impl PageSources {
         let site_name = site_name.map(|name| types::printable(name.trim())).filter(|name| !name.is_empty());
         Self {
             site_name,
+            reads_power_of_listed_hosts: config.sensors.power_in_host_list,
             site: site.into_inner(),
             forge: forge.into_inner(),
             store,

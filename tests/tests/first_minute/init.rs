@@ -136,6 +136,7 @@ fn the_first_racks_site_passes_its_check_and_a_part_that_does_not_fit_is_named()
         Ok(fs::write(file, text.replace(old, new))?)
     };
     assert!(must(folder, &format!("sitectl init site {}", first_rack_options()?))?.contains("build-image"));
+    assert!(controller::Config::read(&folder.join("site/site-controller.toml"))?.sensors.power_in_host_list);
     for port in ["0.0.0.0:1079", "127.0.0.1:1080", "127.0.0.1:1081"] {
         edit("site-controller.toml", port, "127.0.0.1:0")?;
     }

@@ -18,11 +18,13 @@ pub struct SensorSettings {
     /// while a host has a fault.
     #[serde(deserialize_with = "types::Seconds::number")]
     pub full_interval_secs: f64,
+    /// The web UI reads the power of the hosts that an open list shows, every two minutes. It does not depend on `enabled`.
+    pub power_in_host_list: bool,
 }
 
 impl Default for SensorSettings {
     fn default() -> Self {
-        Self { enabled: false, interval_secs: 60.0, full_interval_secs: 3_600.0 }
+        Self { enabled: false, interval_secs: 60.0, full_interval_secs: 3_600.0, power_in_host_list: false }
     }
 }
 

@@ -41,6 +41,7 @@ pub(super) fn settings(Answers { more, .. }: &Answers, state: &Path) -> String {
         .replace("\nlisten = ", &format!("\nsite_name = \"{}\"\nlisten = ", more.name))
         .replace("\"sqlite:/var/lib/site-controller/site.db\"", &database.to_string())
         .replace("\"/var/lib/site-controller/bmc-logins.json\"", &path("bmc-logins.json").to_string())
+        .replace("[sensors]\n", "[sensors]\npower_in_host_list = true\n")
         .replace("# uefi_password_file", "uefi_password_file")
         .replace("# dpu_bmc", "dpu_bmc");
     text += &format!("\n[boot]\nurl = \"http://controller_address:8080\"\ndirectory = {}\n", path("boot"));

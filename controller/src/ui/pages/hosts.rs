@@ -69,7 +69,7 @@ pub(super) async fn load(sources: &PageSources, route: &Route) -> Result<List<Li
     let mut rows = Vec::new();
     for (record, host) in found {
         // A script that pages through the whole site must not make the controller call every BMC.
-        if !route.is_json {
+        if sources.reads_power_of_listed_hosts && !route.is_json {
             renew_power(sources, &record);
         }
         rows.push(ListedHost {

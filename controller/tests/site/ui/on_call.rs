@@ -181,18 +181,40 @@ async fn on_call_lists_are_paged_in_natural_order() {
     desk.daemon.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn on_call_a_hosts_page_reads_power_model_and_firmware_from_its_bmc() {
-    let (desk, bmc) = (Desk::start(1).await, testbed::VendorBmc::start("dell").await.unwrap());
+/// Adds a failed host, whose BMC the rules leave alone.
+async fn add_host_with_bmc(desk: &Desk, number: usize) -> testbed::VendorBmc {
+    let bmc = testbed::VendorBmc::start("dell").await.unwrap();
     bmc.set_login("root", "bmc-password");
     let path = desk.dir.path().join("host.yaml");
-    let (id, url) = (host(9), bmc.url());
+    let id = host(number);
+    let url = bmc.url();
     let spec = format!(
-        "hosts:\n- name: host-9\n  machine_id: {id}\n  initial_state: Failed\n  \
+        "hosts:\n- name: host-{number}\n  machine_id: {id}\n  initial_state: Failed\n  \
          bmc: {{url: '{url}', username: root, password: bmc-password}}\n"
     );
     fs::write(&path, spec).unwrap();
     desk.sitectl(&format!("host add --file {}", path.display())).await;
+    bmc
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn on_call_the_list_reads_no_bmc_until_that_is_turned_on() {
+    let desk = Desk::start(1).await;
+    let _only_listed = add_host_with_bmc(&desk, 8).await;
+    let _opened = add_host_with_bmc(&desk, 9).await;
+    desk.says("hosts", "host-8").await;
+    // A read that the list had started would be ahead of this one.
+    eventually("the BMC to be read", async || desk.json("hosts/host-9").await["machine"]["power"] == "on").await;
+    let hosts = desk.json("hosts").await["hosts"].take();
+    assert_eq!([&hosts[1]["power"], &hosts[2]["power"]], ["", "on"]);
+    desk.daemon.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn on_call_a_hosts_page_reads_power_model_and_firmware_from_its_bmc() {
+    let desk = Desk::start_with(1, |config| config.sensors.power_in_host_list = true).await;
+    let bmc = add_host_with_bmc(&desk, 9).await;
+    let url = bmc.url();
     eventually("the list to show the power", async || desk.get("hosts").await.1.contains("good\">on<")).await;
     assert_eq!(desk.json("hosts").await["hosts"][1]["power"], "on");
     eventually("the BMC to be read", async || desk.json("hosts/host-9").await["machine"]["bmc_firmware"] != "").await;
