@@ -24,9 +24,6 @@ pub enum SumError {
         /// Its length.
         digits: usize,
     },
-    /// It is the address of a file.
-    #[error("is a URL, which is not fetched: download that file, and give it or the checksum in it")]
-    Url,
     /// It has one of another kind.
     #[error("has a checksum of {other}: `{name}sum IMAGE` prints the right one")]
     OtherKind {
@@ -51,6 +48,9 @@ pub enum SumError {
         /// How many it has.
         count: usize,
     },
+    /// It is the address of a file.
+    #[error("is a URL, which is not fetched: download that file, and give it or the checksum in it")]
+    Url,
 }
 
 impl Sum {
