@@ -12,7 +12,7 @@ use crate::{
         reported::Unknown,
     },
     ir::{
-        expr::{Expr, FactRef, Quantifier, Query},
+        expr::{Expr, FactRef, NamedReport, Quantifier, Query},
         health::Reports,
         line::Compare,
         operators::Op,
@@ -40,7 +40,7 @@ impl Expr {
             Self::Each(Quantifier::All, depth, parts) if parts.len() == 1 => {
                 parts[0].compile(reports).for_all_dpus(*depth)
             }
-            Self::Report(at, Query::Has { probe, class }) => {
+            Self::Report(NamedReport { at, .. }, Query::Has { probe, class }) => {
                 match AlertQuery::prepare(reports, *at, probe.clone(), class.clone()) {
                     Some(query) => Conjunction::predicate(at.dpu, Box::new(move |host, dpu| query.found(host, dpu))),
                     None => self.tree(reports),

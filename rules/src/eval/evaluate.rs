@@ -4,7 +4,7 @@ use crate::{
     eval::env::Env,
     ir::{
         answer::{Evaluated, GuardError, UnknownFact, any_holds},
-        expr::{Expr, FactRef, Owner, Quantifier, Query, Record, ReportRef},
+        expr::{Expr, FactRef, NamedReport, Owner, Quantifier, Query, Record, ReportRef},
         guard::{Guard, TimeLimit},
         operand::Operand,
         operators::Op,
@@ -74,7 +74,7 @@ impl Expr {
                 observer.record(*owner, *record, name, env);
                 env.record(*owner, *record, name)
             }
-            Self::Report(at, query) => {
+            Self::Report(NamedReport { at, .. }, query) => {
                 observer.report(*at, query, env);
                 env.reports.ask(*at, query, env)?
             }

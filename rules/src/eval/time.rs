@@ -6,7 +6,7 @@
 use crate::{
     eval::{env::Env, evaluate::Unobserved},
     ir::{
-        expr::{Expr, FactRef, Quantifier, Record},
+        expr::{Expr, FactRef, NamedReport, Quantifier, Record},
         health::{Reports, Source},
         line::{Compare, Line},
         operand::Operand,
@@ -66,7 +66,7 @@ impl Timed {
 fn reads_clock(expr: &Expr, reports: &[Timed]) -> bool {
     let own = match expr {
         Expr::Fact(at) => at.fact.is_of_clock(),
-        Expr::Report(at, _) => reports.get(at.report).is_some_and(|timed| timed.reads_clock),
+        Expr::Report(NamedReport { at, .. }, _) => reports.get(at.report).is_some_and(|timed| timed.reads_clock),
         _ => false,
     };
     own || expr.children().iter().any(|part| reads_clock(part, reports))
@@ -85,7 +85,7 @@ fn collect<'r>(expr: &Expr, of_report: &dyn Fn(usize) -> &'r [Expr], found: &mut
             collect(&parts[0], of_report, &mut inner);
             found.extend(inner.into_iter().map(|part| Expr::Each(Quantifier::Any, *depth, [part].into())));
         }
-        Expr::Report(at, _) => found.extend(of_report(at.report).iter().cloned()),
+        Expr::Report(NamedReport { at, .. }, _) => found.extend(of_report(at.report).iter().cloned()),
         other if ages(other, of_report) => found.push(other.clone()),
         _ => {}
     }
@@ -114,7 +114,7 @@ fn ages<'r>(expr: &Expr, of_report: &dyn Fn(usize) -> &'r [Expr]) -> bool {
     let own = match expr {
         Expr::Fact(at) => at.fact.kind == FactType::Age || at.fact.is_of_clock(),
         Expr::Record(_, record, _) => *record == Record::Age,
-        Expr::Report(at, _) => !of_report(at.report).is_empty(),
+        Expr::Report(NamedReport { at, .. }, _) => !of_report(at.report).is_empty(),
         _ => false,
     };
     own || expr.children().iter().any(|part| ages(part, of_report))
@@ -135,7 +135,7 @@ fn flip(expr: &Expr, env: &Env<'_>) -> Option<i64> {
             },
             _ => None,
         },
-        Expr::Report(at, _) => {
+        Expr::Report(NamedReport { at, .. }, _) => {
             let mut timed = Vec::new();
             of_report(at.report, env.reports, &mut timed);
             soonest(timed.iter().map(|part| flip(part, env)))

@@ -27,7 +27,7 @@ pub(crate) enum Expr {
     Item(u8),
     /// A counter, a note, or the record of an action.
     Record(Owner, Record, Arc<str>),
-    Report(ReportRef, Query),
+    Report(NamedReport, Query),
     /// How many DPUs the host has.
     Dpus,
     /// A body for each DPU, bound at a depth; or, with a list as second part, for each text of the list.
@@ -111,6 +111,20 @@ pub(crate) struct ReportRef {
     pub(crate) dpu: Option<u8>,
 }
 
+/// A report as a guard names it.
+#[derive(Debug, Clone)]
+pub(crate) struct NamedReport {
+    pub(crate) name: Arc<str>,
+    pub(crate) at: ReportRef,
+}
+
+/// The report's number does not count, because it differs between packs.
+impl PartialEq for NamedReport {
+    fn eq(&self, other: &Self) -> bool {
+        self.name == other.name && self.at.dpu == other.at.dpu
+    }
+}
+
 /// What is read of a report.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Query {
@@ -183,7 +197,7 @@ impl Expr {
     pub(crate) fn can_be_unknown(&self, report_unknown: &impl Fn(usize) -> bool) -> bool {
         let own = match self {
             Self::Fact(fact) => fact.fact.reported,
-            Self::Report(at, _) => report_unknown(at.report),
+            Self::Report(NamedReport { at, .. }, _) => report_unknown(at.report),
             _ => false,
         };
         let parts = match self {
@@ -197,7 +211,7 @@ impl Expr {
     pub(crate) fn can_fail(&self, report_fails: &impl Fn(usize) -> bool) -> bool {
         let own = match self {
             Self::Apply(op, _) => op.entry().can_fail,
-            Self::Report(at, _) => report_fails(at.report),
+            Self::Report(NamedReport { at, .. }, _) => report_fails(at.report),
             _ => false,
         };
         own || self.children().iter().any(|child| child.can_fail(report_fails))
@@ -210,7 +224,7 @@ impl Expr {
             Self::Each(_, depth, parts) if parts.len() == 1 => drop(depths.remove(depth)),
             Self::Fact(fact) => depths.extend(fact.dpu()),
             Self::Record(owner, ..) => depths.extend(owner.dpu()),
-            Self::Report(at, _) => depths.extend(at.dpu),
+            Self::Report(NamedReport { at, .. }, _) => depths.extend(at.dpu),
             _ => {}
         }
         depths

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use crate::ir::{
-    expr::{Expr, Owner, Record},
+    expr::{Expr, NamedReport, Owner, Record},
     snapshot::{Dpu, Fact, FactType},
 };
 
@@ -42,7 +42,7 @@ impl ReadSet {
         let mut reads = Self::default();
         expr.walk(&mut |part| match part {
             Expr::Fact(at) => reads.fact(at.fact),
-            Expr::Report(at, _) => reads.report(at.report),
+            Expr::Report(NamedReport { at, .. }, _) => reads.report(at.report),
             Expr::Record(owner, record, name) => {
                 reads.ages |= *record == Record::Age;
                 reads.records.push((record.kind(), name.clone(), *owner));

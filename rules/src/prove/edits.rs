@@ -206,5 +206,16 @@ fn report_lines<'a>(pack: &'a Pack, other: &'a Pack) -> Vec<Line<'a>> {
         };
         Some(Line { effect: Effect::Alert(probe, None), guard: part.when.as_ref().or(part.unclassified.as_ref())? })
     };
-    parts(pack).filter(|part| parts(other).all(|known| known != *part)).filter_map(line).collect()
+    let is_shared = |part| renumbered(part, pack, other).is_some_and(|part| parts(other).any(|known| *known == part));
+    parts(pack).filter(|part| !is_shared(*part)).filter_map(line).collect()
+}
+
+/// Returns a part as another pack would store it, unless that pack lacks the report which the part includes.
+fn renumbered(part: &Part, pack: &Pack, other: &Pack) -> Option<Part> {
+    let mut part = part.clone();
+    if let health::Source::Dpus(number) = &mut part.source {
+        let name = &pack.reports.reports.get(*number)?.name;
+        *number = other.reports.reports.iter().position(|report| report.name == *name)?;
+    }
+    Some(part)
 }

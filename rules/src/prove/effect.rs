@@ -6,7 +6,7 @@ use crate::{
     eval::RuleSet,
     ir::{
         decision::{Action, Decision, DpuStep, OnFailure},
-        expr::{Expr, Query, ReportRef},
+        expr::{Query, ReportRef},
         invariant::Invariant,
         pack::Pack,
         signature::Impact,
@@ -104,7 +104,7 @@ impl Effect {
             Self::TenantSees(state) => rules.tenant_sees(host).0.name() == *state,
             Self::Alert(probe, class) => rules.views.judged_by.is_some_and(|report| {
                 let query = Query::Has { probe: probe.clone(), class: class.clone() };
-                Expr::Report(ReportRef { report, dpu: None }, query).holds(&rules.env(host)) == Ok(true)
+                rules.reports.ask(ReportRef { report, dpu: None }, &query, &rules.env(host)) == Ok(true.into())
             }),
             Self::Console(what) => {
                 ConsoleUse::ALL.into_iter().any(|one| one.name() == *what && rules.console_allows(one, host))

@@ -141,9 +141,9 @@ impl<'a> Encoder<'a> {
                 Answer { yes: is(true), no: is(false), error }
             }
             (Expr::Report(report, Query::Missing), _) => {
-                self.search(report.report, report.dpu, &Query::Missing, bound).negated()
+                self.search(report.at.report, report.at.dpu, &Query::Missing, bound).negated()
             }
-            (Expr::Report(report, query), _) => self.search(report.report, report.dpu, query, bound),
+            (Expr::Report(report, query), _) => self.search(report.at.report, report.at.dpu, query, bound),
             _ => logic.answer(&self.value(expr, bound)),
         }
     }

@@ -1,6 +1,6 @@
 //! A comparison and a violation name the line that the author has edited.
 
-use rules::{Cause, Harm, Place, RuleSet, Verdict, compare};
+use rules::{Cause, ChangeKind, Harm, Place, RuleSet, Verdict, compare};
 
 use super::{
     from_shipped, proof_of,
@@ -121,6 +121,23 @@ fn a_violation_in_a_shipped_state_is_shown_at_the_rule_that_leads_there() {
     let edited = Vec::from_iter(way.lines().filter(|step| step.contains("edited")));
     assert_eq!(edited, ["  → WaitingForCleanup/Init, by mine.rhai:2:14 (edited)"], "{way}");
     assert!(way.contains("→ Assigned/Ready, by assigned.rhai:"), "{way}");
+}
+
+#[test]
+fn a_report_that_is_declared_before_the_others_edits_no_line() {
+    let added = r#"report("override").with("host_replace");
+        never("A spare is offered").allocates().when(|h| "spare=yes" in h.host.labels && h.override.missing);"#;
+    let mut files = files();
+    let shipped = load(&files).unwrap();
+    files.insert(0, ("added.rhai".to_owned(), added.to_owned()));
+    let rules = load(&files).unwrap();
+    let changes = rules::diff(&shipped, &rules);
+    assert_eq!(Vec::from_iter(changes.iter().map(|change| change.kind)), [ChangeKind::Added; 2], "{changes:?}");
+    let violations = Vec::from_iter(rules.prove(impact).into_iter().filter_map(|proof| match proof.verdict {
+        Verdict::Violated(violation) => Some(violation.way_in_words(&rules, &shipped)),
+        _ => None,
+    }));
+    assert!(violations.len() == 1 && !violations[0].contains("edited"), "{violations:?}");
 }
 
 #[test]

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use crate::ir::{
     diagnostic::did_you_mean,
-    expr::{Expr, Record, ReportRef},
+    expr::{Expr, NamedReport, Record},
     operators::{Kind, Op},
 };
 
@@ -18,7 +18,7 @@ pub(crate) enum Lowered {
     Area(&'static str),
     Dpu(u8),
     Dpus,
-    Report(ReportRef),
+    Report(NamedReport),
     /// A closure with its captured parameters.
     Closure(String, Vec<Lowered>),
     /// A value of unknown type: a parameter of a function that no guard calls.

@@ -7,7 +7,7 @@ use rhai::Position;
 use crate::{
     ir::{
         diagnostic::did_you_mean,
-        expr::{Expr, FactRef, Owner, Quantifier, Record, ReportRef},
+        expr::{Expr, FactRef, NamedReport, Owner, Quantifier, Record, ReportRef},
         members::{NameKind, OF_REPORTS, QUANTIFIERS, RECORDS, ReportMember},
         operators::{Kind, Op},
         read_set::RecordKind,
@@ -25,13 +25,14 @@ impl<'a> Lowerer<'a> {
         let names = self.known.names;
         let reports = &names.reports;
         let report = |of_dpu: bool| reports.get(name).filter(|(_, is)| *is == of_dpu).map(|(report, _)| *report);
+        let named = |at| Lowered::Report(NamedReport { name: name.into(), at });
         match receiver {
             Lowered::Error => Lowered::Error,
             Lowered::Unknown => self.member_of_unknown(name, position),
             Lowered::Host if name == "dpus" => Lowered::Dpus,
             Lowered::Host => match (areas().find(|area| *area == name), report(false)) {
                 (Some(area), _) => Lowered::Area(area),
-                (None, Some(report)) => Lowered::Report(ReportRef { report, dpu: None }),
+                (None, Some(report)) => named(ReportRef { report, dpu: None }),
                 (None, None) => {
                     let known = areas().chain(["dpus"]).collect();
                     self.unknown_fact(position, name, known, Some(false))
@@ -43,7 +44,7 @@ impl<'a> Lowerer<'a> {
             },
             Lowered::Dpu(depth) => match (facts(Dpu::NAME).find(|fact| fact.name == name), report(true)) {
                 (Some(fact), _) => self.fact(fact, depth),
-                (None, Some(report)) => Lowered::Report(ReportRef { report, dpu: Some(depth) }),
+                (None, Some(report)) => named(ReportRef { report, dpu: Some(depth) }),
                 (None, None) => {
                     self.unknown_fact(position, name, facts(Dpu::NAME).map(|fact| fact.name).collect(), Some(true))
                 }
@@ -237,7 +238,7 @@ impl<'a> Lowerer<'a> {
 
     fn report(
         &mut self,
-        report: ReportRef,
+        report: NamedReport,
         member: &ReportMember,
         arguments: Vec<Lowered>,
         position: Position,
