@@ -18,6 +18,8 @@ pub(crate) struct Recovery {
     pub(crate) quarantined_hosts: BTreeSet<usize>,
     /// The hosts whose deletion an operator has forced, until they are gone.
     pub(crate) forced_deletions: BTreeSet<usize>,
+    /// What resuming the site has left to decide, until the operator has read it.
+    pub(crate) next_steps: Vec<String>,
     /// When the operator next looks after a restored site.
     pub(crate) next_look: Duration,
 }

@@ -1,6 +1,6 @@
 //! Finds out where each DPU stands towards a restored database, and what an operator's decisions would cut.
 
-use fleet::{Dpu, HeldVersions, HostRecord, SiteCache, network::unconverged};
+use fleet::{Dpu, HeldVersions, HostRecord, InstallSource, InstallStage, SiteCache, network::unconverged};
 use proto::{MachineId, site::UnconfirmedDpu};
 use types::Timestamp;
 
@@ -84,6 +84,13 @@ impl Operations {
                 host.name
             ));
         }
+        if awaits_call_home(record) {
+            survey.next_steps.push(format!(
+                "the system on {} may have called home after the backup. If it runs, ask its tenant to repeat the call, \
+                 as recovery.md in the manual shows. Until then, the instance is not shown as ready",
+                host.name
+            ));
+        }
         for dpu in &record.dpus {
             let held = record.numbers_of(&dpu.id).held;
             let has_reported = record.observations.get(&dpu.id).is_some_and(|seen| seen.observed_at > fresh_after);
@@ -120,6 +127,17 @@ impl Operations {
     fn reported_tenant(&self, dpu: &MachineId) -> Option<String> {
         self.store.with_holdings(|table| table.of(dpu)?.tenant.clone())
     }
+}
+
+/// Returns true if the host's instance lacks a call home that its system may have made already. Systems call only once.
+fn awaits_call_home(record: &HostRecord) -> bool {
+    let Some(instance) = &record.instance else { return false };
+    if instance.phone_home_at.is_some() || instance.deletion_requested_at.is_some() {
+        return false;
+    }
+    let is_asked_for = instance.config.os.as_ref().is_some_and(|os| os.phone_home_enabled);
+    let Some(installation) = record.installation() else { return is_asked_for };
+    installation.stage == InstallStage::Done && (is_asked_for || installation.source != InstallSource::Script)
 }
 
 /// Why a DPU may use addresses, or serve a tenant, that the site does not know of.

@@ -4,7 +4,10 @@ use std::time::Duration;
 
 use anyhow::Result;
 use app::Interlock;
-use proto::site::{PassInterlockRequest, site_server::Site as _};
+use proto::{
+    common::InstanceId,
+    site::{PassInterlockRequest, site_server::Site as _},
+};
 use tonic::Request;
 
 use crate::{
@@ -30,6 +33,7 @@ pub(super) async fn look_after_site(site: &mut Site) -> Result<()> {
             tenants::happen(site, &TenantEvent::EndQuarantine { host: at + 1 }).await?;
         }
     }
+    repeat_calls_home(site).await?;
     let now = site.clock.elapsed();
     let is_paused = site.controller.store.paused_since().is_some();
     let lost_hand_overs = held_hand_overs(site);
@@ -58,6 +62,20 @@ pub(super) async fn look_after_site(site: &mut Site) -> Result<()> {
     // Without the word of a DPU, the operator resumes only after making sure that it is off.
     let force = site.world.recovery.inherited_dpus.iter().all(|dpu| !should_report(site, *dpu));
     site.resume_site(force).await
+}
+
+/// The operator asks only the tenants whose hosts the site has named, and they call from their running systems.
+async fn repeat_calls_home(site: &mut Site) -> Result<()> {
+    for step in std::mem::take(&mut site.world.recovery.next_steps) {
+        let named = site.hosts.iter().position(|host| step.contains(&format!("{} may have called home", host.name)));
+        if let Some(at) = named
+            && site.running_system(at).is_some()
+            && let Some(value) = site.hosts[at].has_run.clone()
+        {
+            site.phone_home(InstanceId { value }).await?;
+        }
+    }
+    Ok(())
 }
 
 /// Brings back a DPU whose host is off. If it cannot report, the operator checks the host, and lets it pass.
