@@ -23,6 +23,27 @@ pub(crate) fn is_boot_interface(interface: &InstanceInterface) -> bool {
     interface.dpu_position == 0 && interface.function == PortFunction::Physical && interface.address.is_ipv4()
 }
 
+/// Returns true if the tenant has asked that the instance counts as ready only after its system has called home.
+pub(super) fn asks_for_call_home(instance: &Instance) -> bool {
+    instance.config.os.as_ref().is_some_and(|os| os.phone_home_enabled)
+}
+
+/// Returns true if a system from this source calls home even though the tenant has not asked for it.
+fn always_calls_home(source: InstallSource) -> bool {
+    source != InstallSource::Script
+}
+
+/// Returns true if the host's instance lacks a call home that its system may have made already. Systems call only once.
+pub(crate) fn awaits_call_home(record: &HostRecord) -> bool {
+    let Some(instance) = &record.instance else { return false };
+    if instance.phone_home_at.is_some() || instance.deletion_requested_at.is_some() {
+        return false;
+    }
+    let is_asked_for = asks_for_call_home(instance);
+    let Some(installation) = record.installation() else { return is_asked_for };
+    installation.stage == InstallStage::Done && (is_asked_for || always_calls_home(installation.source))
+}
+
 /// Adds these facts to the others of an instance, on a site with a boot service.
 pub(super) fn with_installation(
     facts: rules::Instance,
@@ -40,7 +61,7 @@ pub(super) fn with_installation(
     };
     // An installed image has to boot once before it is installed again.
     let is_up = installation.stage == InstallStage::Done
-        && (installation.source == InstallSource::Script || instance.phone_home_at.is_some());
+        && (!always_calls_home(installation.source) || instance.phone_home_at.is_some());
     let installing = installation.is_unfinished();
     rules::Instance {
         boot_relay,

@@ -30,7 +30,7 @@ pub use compact::compact;
 pub(crate) use decommission::{pending_macs, unknown_macs};
 pub(crate) use findings::finding_of;
 pub(crate) use hardware::{missing_parts, serial_mismatch, with_hardware_faults};
-pub(crate) use installation::{agent_relays_boots, boots_without_dpus, is_boot_interface};
+pub(crate) use installation::{agent_relays_boots, awaits_call_home, boots_without_dpus, is_boot_interface};
 pub use kinds::Signature;
 pub(crate) use kinds::{EVENTS, REQUESTS};
 pub use machines::AGENT_SOURCE;

@@ -6,7 +6,11 @@ use fleet::{
 };
 use types::Timestamp;
 
-use super::{findings::Findings, installation::with_installation, journal};
+use super::{
+    findings::Findings,
+    installation::{asks_for_call_home, with_installation},
+    journal,
+};
 use crate::act;
 
 pub(super) fn requests(record: &HostRecord) -> rules::Requests {
@@ -57,7 +61,7 @@ pub(super) fn instance(record: &HostRecord, found: &Findings<'_>, site: &rules::
     let confirmed = |removed: bool| {
         services.iter().filter(|one| one.removed.is_some() == removed).all(|one| one.unconfirmed(record).is_none())
     };
-    let waits_for_home = instance.config.os.as_ref().is_some_and(|os| os.phone_home_enabled);
+    let waits_for_home = asks_for_call_home(instance);
     // A request from before the instance was a former tenant's.
     let is_requested = |kind| record.request(kind).is_some_and(|request| request.at >= instance.created_at);
     let custom_ipxe_requested = is_requested(RequestKind::CustomIpxe);

@@ -178,7 +178,7 @@ impl Rollouts {
             line = format!("{} has not gone back: it {lag}", dpu.name);
         }
         if outlook == Outlook::Stopped {
-            line.push_str("; its server is stopped");
+            line.push_str("; its instance is stopped");
         }
         let is_in_stage = mark.is_some_and(|mark| mark.stage.is_some() && !mark.unwatched.contains(dpu.id.as_str()));
         let is_watched = rollout.phase.is_open() && is_in_stage && lag != Lag::Fenced && outlook != Outlook::Stopped;

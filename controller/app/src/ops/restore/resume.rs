@@ -18,6 +18,9 @@ use crate::{
 /// Unconfirmed DPUs that one response names.
 const MAX_LISTED_DPUS: usize = 1_000;
 
+/// Each list of sentences in a response has at most this length.
+const MAX_SENTENCES: usize = 1_000;
+
 /// Hosts that one transaction marks, so that reports get their turn.
 const DOUBTS_PER_COMMIT: usize = 500;
 
@@ -43,8 +46,6 @@ impl Operations {
         let site = self.store.cached().await?;
         let mut survey = self.survey_restore(&site, self.store.reports_are_fresh_after().unwrap_or(since)).await;
         survey.cuts.sort();
-        survey.cuts.truncate(MAX_LISTED_DPUS);
-        survey.next_steps.truncate(MAX_LISTED_DPUS);
         let mut unconfirmed = survey.unconfirmed;
         let all = unconfirmed.len();
         let resumed = !request.dry_run && (all == 0 || request.force);
@@ -72,8 +73,8 @@ impl Operations {
             resumed,
             confirmed_dpus: survey.confirmed_dpus,
             rollout_dpus: u32::try_from(survey.rollout_dpus.len()).unwrap_or(u32::MAX),
-            cuts: survey.cuts,
-            next_steps: survey.next_steps,
+            cuts: abridged(survey.cuts),
+            next_steps: abridged(survey.next_steps),
             unconfirmed_dpus: u32::try_from(all).unwrap_or(u32::MAX),
             unconfirmed,
         })
@@ -126,5 +127,35 @@ impl Operations {
             tx.commit().await?;
         }
         Ok(())
+    }
+}
+
+/// Shortens a list that is too long for a response. Its last sentence then says how many are missing.
+fn abridged(mut sentences: Vec<String>) -> Vec<String> {
+    if sentences.len() > MAX_SENTENCES {
+        let left_out = sentences.split_off(MAX_SENTENCES - 1).len();
+        sentences.push(format!("and {left_out} more, which are not listed"));
+    }
+    sentences
+}
+
+#[cfg(test)]
+mod tests {
+    use super::abridged;
+
+    fn sentences(count: usize) -> Vec<String> {
+        (1..=count).map(|number| format!("host-{number} is erased")).collect()
+    }
+
+    #[test]
+    fn a_list_that_fits_is_whole() {
+        assert_eq!(abridged(sentences(1_000)), sentences(1_000));
+    }
+
+    #[test]
+    fn a_longer_list_says_how_much_is_missing() {
+        let listed = abridged(sentences(1_001));
+        assert_eq!(listed[..999], sentences(999));
+        assert_eq!(listed[999..], ["and 2 more, which are not listed"]);
     }
 }

@@ -1,11 +1,12 @@
 //! Finds out where each DPU stands towards a restored database, and what an operator's decisions would cut.
 
-use fleet::{Dpu, HeldVersions, HostRecord, InstallSource, InstallStage, SiteCache, network::unconverged};
+use fleet::{Dpu, HeldVersions, HostRecord, SiteCache, network::unconverged};
 use proto::{MachineId, site::UnconfirmedDpu};
 use types::Timestamp;
 
 use super::holdings::differs_only_by_rollouts;
 use crate::{
+    facts::awaits_call_home,
     infiniband::cuts_by_resume,
     interlocks::{has_reported_since, lost_hand_over},
     ops::context::Operations,
@@ -55,18 +56,19 @@ impl Operations {
                 }
             }
         }
-        for host in site.host_ids() {
-            tokio::task::consume_budget().await;
-            if let Some(record) = site.current(&host) {
-                self.survey_host(&mut survey, &record, fresh_after);
-            }
-        }
         if let Some(report) = self.fabric.last_complete_report() {
             survey.cuts.extend(cuts_by_resume(site, self.queries.switches(), &report));
         } else if self.queries.switches().fabric.is_some() {
             survey
                 .next_steps
                 .push("InfiniBand has not been read, so its cuts are not known: see `sitectl ib status`".to_owned());
+        }
+        // The hosts come last, because a long list loses its end.
+        for host in site.host_ids() {
+            tokio::task::consume_budget().await;
+            if let Some(record) = site.current(&host) {
+                self.survey_host(&mut survey, &record, fresh_after);
+            }
         }
         survey
     }
@@ -127,17 +129,6 @@ impl Operations {
     fn reported_tenant(&self, dpu: &MachineId) -> Option<String> {
         self.store.with_holdings(|table| table.of(dpu)?.tenant.clone())
     }
-}
-
-/// Returns true if the host's instance lacks a call home that its system may have made already. Systems call only once.
-fn awaits_call_home(record: &HostRecord) -> bool {
-    let Some(instance) = &record.instance else { return false };
-    if instance.phone_home_at.is_some() || instance.deletion_requested_at.is_some() {
-        return false;
-    }
-    let is_asked_for = instance.config.os.as_ref().is_some_and(|os| os.phone_home_enabled);
-    let Some(installation) = record.installation() else { return is_asked_for };
-    installation.stage == InstallStage::Done && (is_asked_for || installation.source != InstallSource::Script)
 }
 
 /// Why a DPU may use addresses, or serve a tenant, that the site does not know of.
