@@ -23,7 +23,14 @@ use crate::{
 
 /// Empties the neighbour caches at both ends of a probe, so that neighbour discovery has to pass the present filters.
 pub(crate) fn forget_neighbors(shot: &Shot) -> Result<()> {
-    [shot.sender, shot.receiver].into_iter().try_for_each(|node| ip(node, &["neighbor flush all".into()]))
+    for node in [shot.sender, shot.receiver] {
+        // `ip` gives up if the cache is not empty after ten rounds, and other traffic can refill it that fast.
+        until(Duration::from_millis(100), || match ip(node, &["neighbor flush all".into()]) {
+            Ok(()) => Ok(Vec::new()),
+            Err(error) => Ok(vec![format!("{error:#}")]),
+        })?;
+    }
+    Ok(())
 }
 
 /// An address of a port.

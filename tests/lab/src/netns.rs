@@ -34,8 +34,10 @@ pub(crate) fn run(line: &str, input: &str) -> Result<String> {
     // A program that stops reading says why.
     let _ = child.stdin.take().map(|mut stdin| stdin.write_all(input.as_bytes()));
     let output = child.wait_with_output()?;
-    ensure!(output.status.success(), "{line}: {}\n{input}", String::from_utf8_lossy(&output.stderr).trim());
-    Ok(String::from_utf8_lossy(&output.stdout).into_owned())
+    let printed = String::from_utf8_lossy(&output.stdout).into_owned();
+    // `ip` explains some failures only on its standard output.
+    ensure!(output.status.success(), "{line}: {}\n{printed}{input}", String::from_utf8_lossy(&output.stderr).trim());
+    Ok(printed)
 }
 
 /// Runs commands of `ip` in a node.
