@@ -24,6 +24,7 @@ QUESTIONS = [
     *(f"{what} list" for what in ("tenant", "server", "image", "ssh-key", "ib")),
     *("tenant usage --from 2020-01-01", "ib status", "rollout status", "host show host-7"),
     *(f"GET /{path}" for path in ("tenants", "tenants/beta", "servers", "images", "ssh-keys", "infiniband", "rollout")),
+    *("public-address list", "GET /public-addresses", "claim list"),
 ]
 # Lists of which a client may hold the token of the second page during an upgrade.
 PAGED = ("hosts", "dpus", "instances", "vpcs", "addresses", "pools", "tokens")
@@ -86,6 +87,8 @@ def without_volatile(question: str, value: Any, key: str = "") -> Any:
         volatile |= {"state", "details", "power"}
     if question in ("ib status", "GET /infiniband"):
         volatile |= {"reported_at"}
+    if "public-address" in question:
+        volatile |= {"state", "details"}
     if "usage" in question:
         volatile |= {"seconds"}
     if "rollout" in question:

@@ -19,6 +19,9 @@ HOSTS = range(1, 7)
 BMC_LOGIN = {"username": "root", "password": "canary-Zq7-bmc"}
 # The paused rollout of a frozen site adds this to `deny_prefixes`.
 ROLLED_OUT_PREFIX = "203.0.113.0/24"
+# A frozen site has this pool, and the instance on host 1 has its first address.
+PUBLIC_POOL = "198.18.0.0/24"
+PUBLIC_ADDRESS = "198.18.0.1"
 
 
 def machine_id(kind: str, host: int) -> str:
@@ -147,6 +150,9 @@ class Site:
 
     def has_failing_drive(self) -> bool:
         return "host-7" in self.do("host list --alert CriticalPart")
+
+    def routes_public_address(self, name: str) -> bool:
+        return "attached" in self.do(f"public-address show {name}").split()
 
     def wait_for_states(self, wanted: dict[str, str | None]) -> None:
         """None stands for a host that is gone."""
