@@ -38,6 +38,7 @@ impl ShippedPack {
             "0.2.0" => "4a98ad9f",
             "0.3.0" => "561a43b1",
             "0.4.0" => "e88c0f99",
+            "0.5.0" => "5360ecfc",
             commit => commit,
         };
         Self::released().find(|pack| pack.release() == Some(commit))
@@ -154,7 +155,8 @@ mod tests {
 
     #[test]
     fn each_release_is_known_by_its_number() {
-        let numbered = ["0.1.0", "0.2.0", "0.3.0", "0.4.0"].map(|number| ShippedPack::of_release(number)?.release());
+        let numbered =
+            ["0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0"].map(|number| ShippedPack::of_release(number)?.release());
         let frozen: BTreeSet<_> = ShippedPack::released().map(ShippedPack::release).collect();
         assert_eq!(BTreeSet::from(numbered), frozen);
     }
