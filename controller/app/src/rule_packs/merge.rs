@@ -1,6 +1,6 @@
 //! Three-way merge of rule packs, file by file: an operator's edits, and the changes of the shipped pack since.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use store::PackFile;
 
@@ -39,6 +39,23 @@ pub(super) fn merge_packs(base: &[PackFile], own: &[PackFile], shipped: &[PackFi
         Some(FileMerge { path: path.to_owned(), outcome: merge_file(base, own, shipped)? })
     };
     paths.into_iter().filter_map(merge).collect()
+}
+
+/// Returns the text that each file has after these merges, by its path.
+pub(super) fn texts_after<'a>(own: &'a [PackFile], merges: &'a [FileMerge]) -> BTreeMap<&'a str, &'a str> {
+    let mut texts: BTreeMap<&str, &str> = own.iter().map(|file| (file.path.as_str(), file.text.as_str())).collect();
+    for FileMerge { path, outcome } in merges {
+        match outcome {
+            MergeOutcome::Merged(text) | MergeOutcome::Conflict(text) => {
+                texts.insert(path, text);
+            }
+            MergeOutcome::Removed => {
+                texts.remove(path.as_str());
+            }
+            MergeOutcome::KeptEdited | MergeOutcome::NotApplied(_) => {}
+        }
+    }
+    texts
 }
 
 fn merge_file(base: Option<&str>, own: Option<&str>, shipped: Option<&str>) -> Option<MergeOutcome> {

@@ -21,6 +21,7 @@ mod files;
 mod first_release;
 mod handle;
 mod last_offer;
+mod meanings;
 mod merge;
 mod offload;
 mod past_packs;

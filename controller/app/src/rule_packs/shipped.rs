@@ -7,7 +7,10 @@ use include_dir::{Dir, include_dir};
 use rules::RuleSet;
 use store::PackFile;
 
-use super::merge::{FileMerge, merge_packs};
+use super::{
+    meanings::{kept_meanings, with_former_meanings},
+    merge::{FileMerge, merge_packs, texts_after},
+};
 
 static CURRENT: Dir<'_> = include_dir!("$CARGO_MANIFEST_DIR/../../rules/managed_host");
 
@@ -103,10 +106,25 @@ impl ShippedPack {
         files
     }
 
-    /// Merges the changes from this pack to the current one into an edited copy of it.
+    /// Merges the changes from this pack to the current one into an edited copy of it. A function that is offered to
+    /// the site's own lines keeps its meaning if they use it.
     #[must_use]
     pub fn upgrade(self, own: &[PackFile]) -> Vec<FileMerge> {
-        merge_packs(&self.files(), own, &Self::current().files())
+        let base = self.files();
+        let current = Self::current().files();
+        // Only a merge tells the site's uses of a function from those of shipped lines that go away.
+        let trial = merge_packs(&base, own, &current);
+        let mut texts = texts_after(own, &trial);
+        texts.retain(|path, _| is_script(path));
+        let scripts: Vec<&str> = texts.into_values().collect();
+        merge_packs(&base, own, &with_former_meanings(&base, current, &scripts))
+    }
+
+    /// Returns the offered functions that an upgraded copy of this pack still defines as this pack does, unlike the
+    /// current one.
+    #[must_use]
+    pub fn kept_functions(self, upgraded: &[PackFile]) -> Vec<&'static str> {
+        kept_meanings(&self.files(), &Self::current().files(), upgraded)
     }
 }
 

@@ -40,6 +40,8 @@ struct Report {
     changed: Vec<String>,
     /// What the operator has to decide.
     conflicts: Vec<String>,
+    /// Functions that keep their former meaning, because the site's own lines use them.
+    kept_functions: Vec<&'static str>,
     diff: String,
     /// The result of the merged pack's tests and proofs, or its errors. They are not run while there are conflict markers.
     tests: Option<String>,
@@ -58,7 +60,8 @@ impl Upgrade {
         let origin = self.origin(&own)?;
         let before: Files = own.iter().map(|file| (file.path.clone(), file.text.clone())).collect();
         let (after, conflicts) = merged(before.clone(), origin.upgrade(&own));
-        let mut report = Report { from: origin.release(), conflicts, ..Report::default() };
+        let kept_functions = origin.kept_functions(&pack_files(&after));
+        let mut report = Report { from: origin.release(), conflicts, kept_functions, ..Report::default() };
         let removed = before.keys().filter(|path| !after.contains_key(*path));
         for path in after.keys().chain(removed).filter(|path| before.get(*path) != after.get(*path)) {
             report.changed.push(path.clone());
@@ -114,6 +117,9 @@ impl Upgrade {
             )),
         }
         lines.extend(report.backup.iter().map(|backup| format!("the former pack is in {}", backup.display())));
+        for name in &report.kept_functions {
+            lines.push(format!("`{name}` keeps its former meaning, because your own lines use it"));
+        }
         lines.extend(report.conflicts.iter().map(|conflict| format!("CONFLICT {conflict}")));
         lines.extend(report.tests.clone());
         if report.backup.is_some() {
@@ -151,6 +157,10 @@ fn merged(mut files: Files, merges: Vec<FileMerge>) -> (Files, Vec<String>) {
     (files, conflicts)
 }
 
+fn pack_files(files: &Files) -> Vec<PackFile> {
+    files.iter().map(|(path, text)| PackFile { path: path.clone(), text: text.clone() }).collect()
+}
+
 fn has_markers(text: &str) -> bool {
     text.trim_start_matches('\u{feff}').lines().any(|line| line.starts_with("<<<<<<< "))
 }
@@ -164,8 +174,7 @@ fn diff(path: &str, before: &Files, after: &Files) -> String {
 
 /// Whether the pack loads and passes its tests and proofs, and the report on that.
 fn test(files: &Files, proving: &Proving) -> Result<(bool, String), Failure> {
-    let pack = files.iter().map(|(path, text)| PackFile { path: path.clone(), text: text.clone() });
-    match app::load_pack_files(pack.collect()) {
+    match app::load_pack_files(pack_files(files)) {
         Err(faults) => Ok((false, app::draw_faults(&faults, false).join("\n\n"))),
         Ok(rules) => {
             let tests = files.iter().filter(|(path, _)| path.starts_with("tests/"));
