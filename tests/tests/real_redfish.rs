@@ -25,7 +25,7 @@ fn bmc(emulator: &Emulator, system: u8) -> Access {
 }
 
 fn client() -> Redfish {
-    Redfish::new(&RedfishSettings { timeout: Duration::from_secs(10), ..RedfishSettings::default() }).unwrap()
+    Redfish::new(&RedfishSettings { timeout: Duration::from_secs(60), ..RedfishSettings::default() }).unwrap()
 }
 
 async fn becomes(client: &Redfish, bmc: &Access, wanted: PowerState) {

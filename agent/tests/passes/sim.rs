@@ -51,7 +51,8 @@ impl Dpu {
             "controller": controller,
             "machine_id": ID,
             "state_dir": format!("{place}/state"),
-            "rpc": { "connect_timeout_secs": 5, "call_timeout_secs": 5 },
+            // These limits only end a test that hangs. A test of a limit sets its own.
+            "rpc": { "connect_timeout_secs": 60, "call_timeout_secs": 60 },
             "period": { "loop_secs": 0.05, "post_config_check_secs": 0, "longest_backoff_secs": 0.05 },
             "hbn": {
                 "nv": command(&["nv"]),

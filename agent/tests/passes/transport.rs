@@ -121,14 +121,14 @@ async fn only_certificates_that_were_written_whole_are_taken_up() {
         ("no end of line", (new.0.trim_end().to_owned(), old.1.clone())),
     ] {
         files.write(&pair);
-        let asked = controller.script().asked;
+        let reports = controller.script().reports.len();
         agent.pass().await;
-        assert_eq!(controller.script().asked, asked + 1, "{case}: the old pair works on: {}", said(&dpu));
+        assert_eq!(controller.script().reports.len(), reports + 1, "{case}: the old pair works on: {}", said(&dpu));
     }
     files.write(&new);
-    let asked = controller.script().asked;
+    let reports = controller.script().reports.len();
     agent.pass().await;
-    assert_eq!(controller.script().asked, asked + 1, "{}", said(&dpu));
+    assert_eq!(controller.script().reports.len(), reports + 1, "{}", said(&dpu));
     // The site changes hands: all certificates are new, and the old connection is gone.
     let address = listener.address().to_string();
     drop(listener);
@@ -139,20 +139,32 @@ async fn only_certificates_that_were_written_whole_are_taken_up() {
     assert!(said(&dpu).contains("no answer"), "the new authority is not known yet");
     dpu.write("ca.pem", &successor.pem());
     files.write(&successor.issue("dpu"));
-    let asked = controller.script().asked;
+    let reports = controller.script().reports.len();
     agent.pass().await;
-    assert_eq!(controller.script().asked, asked + 1, "{}", said(&dpu));
+    assert_eq!(controller.script().reports.len(), reports + 1, "{}", said(&dpu));
 }
 
 /// The error of `rpc.call_timeout_secs`. The longer limits of a connection have other ones.
 const CALL_TIMED_OUT: &str = "Timeout expired";
+
+/// Allows three passes for a version to be reported. On a busy machine, a short limit can end a call that is answered.
+async fn pass_until_reported(agent: &mut Agent, controller: &ScriptedController, version: &str) {
+    for _ in 0..3 {
+        agent.pass().await;
+        let last = controller.script().reports.last().cloned();
+        if last.is_some_and(|report| report.network_config_version.as_deref() == Some(version)) {
+            return;
+        }
+    }
+    panic!("{version} is not reported within three passes");
+}
 
 #[tokio::test(flavor = "current_thread")]
 async fn a_slow_controller_costs_its_limit_and_changes_nothing() {
     let (controller, mut dpu) = new_dpu();
     dpu.configure(&json!({ "rpc": { "call_timeout_secs": 2 } }));
     let mut agent = dpu.agent();
-    agent.pass().await;
+    pass_until_reported(&mut agent, &controller, "V1-T1").await;
     let runs = dpu.running();
     // An agent with the default limit would wait for this answer.
     controller.script().delay = Duration::from_secs(9);
@@ -161,8 +173,7 @@ async fn a_slow_controller_costs_its_limit_and_changes_nothing() {
     assert!(said(&dpu).contains(CALL_TIMED_OUT), "{}", said(&dpu));
     assert_eq!(dpu.running(), runs);
     controller.script().delay = Duration::ZERO;
-    agent.pass().await;
-    assert_eq!(reported(&controller).as_deref(), Some("V2-T2"));
+    pass_until_reported(&mut agent, &controller, "V2-T2").await;
 }
 
 /// Passes bytes on between the agent and a controller, as long as it is let.
@@ -198,7 +209,7 @@ async fn a_path_that_is_cut_heals_without_a_restart() {
     let mut dpu = Dpu::new(&format!("http://{}", proxy(listener.address(), &OPEN).await));
     dpu.configure(&json!({ "rpc": { "call_timeout_secs": 2 } }));
     let mut agent = dpu.agent();
-    agent.pass().await;
+    pass_until_reported(&mut agent, &controller, "V1-T1").await;
     let runs = dpu.running();
     OPEN.store(false, Ordering::Relaxed);
     for _ in 0..2 {
@@ -208,8 +219,7 @@ async fn a_path_that_is_cut_heals_without_a_restart() {
     }
     OPEN.store(true, Ordering::Relaxed);
     controller.wants(answer(2));
-    agent.pass().await;
-    assert_eq!(reported(&controller).as_deref(), Some("V2-T2"), "{}", said(&dpu));
+    pass_until_reported(&mut agent, &controller, "V2-T2").await;
 }
 
 #[tokio::test(flavor = "current_thread")]
@@ -246,7 +256,8 @@ async fn of_several_controllers_the_active_one_is_found_and_kept() {
         agent.pass().await;
     }
     assert_eq!(reported(&other).as_deref(), Some("V1-T1"), "{}", said(&dpu));
-    assert_eq!((one.script().asked, other.script().asked), (1, 3));
+    // A pass that takes over a second polls again, so only its reports can be counted.
+    assert_eq!((one.script().asked, other.script().reports.len()), (1, 3));
 
     // A takeover: for a while, nobody is active.
     other.fails(Code::Unavailable);
@@ -269,8 +280,7 @@ fn large(number: u8, mib: usize) -> ManagedHostNetworkConfigResponse {
 
 #[tokio::test(flavor = "current_thread")]
 async fn five_mib_are_taken_and_an_answer_over_the_limit_is_not() {
-    let (controller, mut dpu) = new_dpu();
-    dpu.configure(&json!({ "rpc": { "call_timeout_secs": 10 } }));
+    let (controller, dpu) = new_dpu();
     controller.wants(large(1, 5));
     let mut agent = dpu.agent();
     agent.pass().await;

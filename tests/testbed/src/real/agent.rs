@@ -67,7 +67,7 @@ impl AgentProcess {
         let config = format!(
             "controller = {controller}\nmachine_id = \"{DPU_ID}\"\nstate_dir = {state}\n\
              [period]\nloop_secs = 0.3\npost_config_check_secs = {check:?}\n\
-             [hbn]\nuplinks = [\"p0_if\", \"p1_if\"]\nnv = {nv}\nvtysh = {vtysh}\ncommand_timeout_secs = 10\n\
+             [hbn]\nuplinks = [\"p0_if\", \"p1_if\"]\nnv = {nv}\nvtysh = {vtysh}\ncommand_timeout_secs = 60\n\
              steady_secs = 0\nrepresentor_ip = []\npolicy_dir = {policy}\nnvue_file = {nvue}\n\
              [dhcp]\n{dhcp}\n",
             controller = toml_text(&setup.controller),

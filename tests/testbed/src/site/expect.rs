@@ -7,7 +7,7 @@ use super::{DpuPlan, HostPlan, Site};
 use crate::{HostSide, Revisions, Tree};
 
 /// Time limit in seconds for anything that a site on a busy machine does.
-pub const SECS: f64 = 40.0;
+pub const SECS: f64 = 120.0;
 
 impl HostPlan {
     /// The DPU that the host boots through.

@@ -285,7 +285,7 @@ impl SiteDir {
                 "nv": [program("nv")],
                 "vtysh": [program("vtysh")],
                 "supervisorctl": [program("supervisorctl")],
-                "command_timeout_secs": 10.0,
+                "command_timeout_secs": 60.0,
                 "confirm_secs": plan.confirm_secs,
                 "steady_secs": 0,
                 "representor_ip": [],
