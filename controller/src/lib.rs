@@ -24,6 +24,7 @@ mod listen;
 mod metrics;
 pub mod network;
 mod priority;
+mod released;
 mod rest;
 mod serve;
 pub mod store;

@@ -11,10 +11,12 @@ pub use fleet::{
     TrafficProtocol, Transition, TransitionRecord, UpdateStage, Virtualization, Vpc, VpcPrefix, WorkEnd, WorkLease,
     WorkOrder, WorkResult,
 };
+#[allow(deprecated, reason = "a released name stays")]
+pub use store::note_restored;
 pub use store::{
     Added, AuditEvent, AuditEvent as Act, BackupError, CanaryEnd, CanaryOutcome, CanaryPlan, CommitFate, Copied,
     DatabaseLoad, DeletedHost, DirtyHosts, InstanceChange, Interference, LeaderLease, LeaderLease as Lead, LeaderLock,
     PackFile, PackUse, Result, Store, StoreError, StoredCanary, StoredPack, Tx, WaitPolicy, WaitPolicy as Patience,
-    back_up, back_up_logins, note_restored, restore, restore_external, restore_logins,
+    back_up, back_up_logins, restore, restore_external, restore_logins,
 };
 pub use types::{HealthAlert, HealthReport, HealthSuccess};

@@ -12,6 +12,7 @@ mod ir;
 mod lang;
 mod load;
 mod prove;
+mod released;
 mod suite;
 
 pub use eval::{RuleSet, decide::Fallback, track::Seen, unsupplied::UnsetSwitch};

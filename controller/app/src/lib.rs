@@ -3,6 +3,7 @@
 //! Operations store requests and reports. Only the reconciler moves hosts from state to state, as the rules decide.
 //!
 //! ```text
+//! released                what only earlier releases have needed
 //! drivers                 the list of all background work, and its runner
 //! database_upkeep         the drivers that write what calls have left for later
 //! management_dhcp         drives the DHCP server of BMCs and DPUs
@@ -67,6 +68,7 @@ pub mod network;
 pub mod ops;
 mod periodic_work;
 pub mod reconcile;
+mod released;
 pub mod retention;
 pub mod rollout;
 pub mod rule_packs;

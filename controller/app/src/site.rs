@@ -1,15 +1,14 @@
 //! The one wiring of a site, for the daemon, tests, benches and the simulation.
 
-use std::{path::PathBuf, sync::Arc};
+use std::sync::Arc;
 
 use bmc::BmcClient;
-use fleet::{InterlockSettings, RolloutSettings, WipeSettings, network::SiteNetwork};
+use fleet::{RolloutSettings, network::SiteNetwork};
 use rules::RuleSet;
 use store::{DirtyHosts, Store, StoreError};
 use types::measured_boot::Bundle;
 
 use crate::{
-    boot::BootService,
     infiniband::Exchange,
     management::ManagementNetwork,
     ops::{OperationSettings, Operations},
@@ -26,7 +25,7 @@ pub struct Site {
     network: Option<Arc<SiteNetwork>>,
     packs: Arc<RulePacks>,
     dirty: DirtyHosts,
-    ops: Operations,
+    pub(crate) ops: Operations,
 }
 
 impl Site {
@@ -84,6 +83,12 @@ impl Site {
         self
     }
 
+    /// The settings of the operations. To change one, pass an edited clone to [`Self::with_settings`].
+    #[must_use]
+    pub fn settings(&self) -> &OperationSettings {
+        &self.ops.settings
+    }
+
     /// Gives the operations and drivers that are made from now on these stages, and an inspector for plans.
     #[must_use]
     pub fn with_rollouts(mut self, settings: RolloutSettings, inspector: Option<Arc<dyn Inspector>>) -> Self {
@@ -95,34 +100,6 @@ impl Site {
     #[must_use]
     pub fn rollouts(&self) -> &Rollouts {
         &self.ops.rollouts
-    }
-
-    /// Gives the operations and the reconciler's settings that are made from now on these limits of the interlocks.
-    #[must_use]
-    pub fn with_interlocks(mut self, interlocks: InterlockSettings) -> Self {
-        self.ops.settings_mut().interlocks = interlocks;
-        self
-    }
-
-    /// Has the operations that are made from now on ask this of wipes.
-    #[must_use]
-    pub fn with_wipe(mut self, wipe: WipeSettings) -> Self {
-        self.ops.settings_mut().wipe = wipe;
-        self
-    }
-
-    /// Gives the operations that are made from now on a boot service, or none.
-    #[must_use]
-    pub fn with_boot(mut self, boot: Option<Arc<BootService>>) -> Self {
-        self.ops.settings_mut().boot = boot;
-        self
-    }
-
-    /// Names the site file to the operations that are made from now on, so that they can say what it will undo.
-    #[must_use]
-    pub fn with_site_file(mut self, file: Option<PathBuf>) -> Self {
-        self.ops.settings_mut().site_file = file;
-        self
     }
 
     /// The database, with its cache.

@@ -25,6 +25,7 @@ pub mod infiniband;
 mod natural_order;
 pub mod network;
 mod records;
+mod released;
 pub mod search;
 pub mod validation;
 

@@ -15,13 +15,12 @@ mod mutation;
 mod names;
 pub mod passwords;
 mod recorded_bmc;
+mod released;
 
 pub use boot_relay::announce_boot_relay;
 #[cfg(feature = "agents")]
 pub use dpu::{SimDpu, run_dpus};
 pub use hbn::{CommandEffect, Hbn, NvueConfig, Output, ROUTE_SERVER};
-#[allow(deprecated, reason = "a released name stays")]
-pub use host::wipe_report;
 pub use host::{
     Attestation, BmcFaults, BmcView, DpuCard, Power, SimBmc, SimHostConfig, SystemConfig, VendorBmc, VendorFaults,
     controller_address, inventory_report, serve_bmcs,
@@ -31,3 +30,5 @@ pub use infiniband::run_fabric;
 pub use mutation::{Mutation, mutated_bytes, mutated_json, mutated_text};
 pub use names::{BMC_PASSWORD, BMC_USER, UEFI_PASSWORD, dpu_name, host_name};
 pub use recorded_bmc::RecordedBmc;
+#[allow(deprecated, reason = "a released name stays")]
+pub use released::wipe_report;

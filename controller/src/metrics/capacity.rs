@@ -31,8 +31,8 @@ impl Capacity {
     pub(super) async fn register(&self, registry: &mut Registry) {
         let (ops, last) = (self.ops.clone(), Arc::clone(&self.last));
         let counting = tokio::spawn(run_apart(Box::pin(async move {
-            let types = ops.instance_types(&viewer(), "").await?;
-            let tenants = ops.tenants(&viewer(), &ListTenantsRequest::default()).await?.tenants;
+            let types = ops.instance_types_detailed(&viewer(), "").await?;
+            let tenants = ops.tenants_detailed(&viewer(), &ListTenantsRequest::default()).await?.tenants;
             *last.lock().unwrap_or_else(PoisonError::into_inner) = (types, tenants);
             Ok::<_, OpError>(())
         })));

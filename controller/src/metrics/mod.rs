@@ -124,8 +124,8 @@ pub(crate) async fn render(sources: Option<&Sources>, certificate_end: Option<Ti
 async fn open_site(registry: &mut Registry, sources: &Sources) -> Result<()> {
     let Sources { store, rollouts, rules, counters, calls, .. } = sources;
     let now = Timestamp::now();
-    let mut stats = store.stats(now.before(silence_limit(&rules.current()))).await?;
-    stats.updating = rules.hosts_updating(&*store.cached().await?);
+    let stats = store.stats(now.before(silence_limit(&rules.current()))).await?;
+    let updating = rules.hosts_updating(&*store.cached().await?);
     certificates(registry, &stats, now);
     if let Some(network) = &rollouts.network() {
         let capacities = capacities(network, &store.cached().await?.networks());
@@ -147,7 +147,7 @@ async fn open_site(registry: &mut Registry, sources: &Sources) -> Result<()> {
     registry.register("rollout_overdue_dpus", help, gauge(rollout.overdue_dpus.into()));
     attention(registry, counters, &stats);
     interlocks::register(registry, store, &stats);
-    site(registry, stats);
+    site(registry, stats, updating);
     active_rules(registry, rules);
     reconciler(registry, counters);
     cycles::register(registry, counters);
@@ -192,11 +192,11 @@ fn certificates(registry: &mut Registry, stats: &SiteStats, now: Timestamp) {
     registry.register("dpu_certificate_expires_in_seconds", help, seconds_until(end, now));
 }
 
-fn site(registry: &mut Registry, stats: SiteStats) {
+fn site(registry: &mut Registry, stats: SiteStats, updating: u64) {
     for (name, help, value) in [
         ("hosts_waiting", "Hosts whose last decision was to wait", stats.waiting),
         ("hosts_failing", "Hosts whose last decision was an error", stats.failing),
-        ("hosts_updating", "Hosts that count against the limit `max_concurrent_updates`", stats.updating),
+        ("hosts_updating", "Hosts that count against the limit `max_concurrent_updates`", updating),
         ("hosts_update_queued", "Hosts whose update waits because of that limit", stats.updates_queued),
         ("dpus", "DPUs that the site knows", stats.dpus),
         ("dpus_up", "DPUs that reported within the rules' timeout `dpu_up_threshold`", stats.dpus_heard),

@@ -18,16 +18,17 @@ mod dirty_hosts;
 mod error;
 mod leader;
 mod logins;
+mod released;
 mod sql;
 mod tables;
 mod writer;
 
-pub use admin::{
-    BackupError, Copied, Inspected, back_up, back_up_logins, note_restored, restore, restore_external, restore_logins,
-};
+pub use admin::{BackupError, Copied, Inspected, back_up, back_up_logins, restore, restore_external, restore_logins};
 pub use dirty_hosts::DirtyHosts;
 pub use error::{Result, StoreError};
 pub use leader::{LeadClaim, LeaderLock, WaitPolicy, check_login_file, login_file_of};
+#[allow(deprecated, reason = "a released name stays")]
+pub use released::note_restored;
 pub use sql::{CommitFate, DatabaseLoad, Interference};
 pub use tables::INSTALLED;
 pub use tables::{

@@ -138,7 +138,7 @@ async fn drivers_wait_for_the_lead_and_for_the_end_of_a_pause() {
     let dir = testbed::test_dir();
     let config = config(dir.path(), "");
     controller::create_site(config.clone()).await.unwrap();
-    store::note_restored(&config, "ada", "a test").await.unwrap();
+    store::restore_external(&config, None, "ada", "a test").await.unwrap();
     let mut runner = Runner::default();
     let [any, leading, changing] = [("any", Needs::Nothing), ("leading", Needs::Lead), ("changing", Needs::Changes)]
         .map(|(name, needs)| run(&mut runner, name, OFTEN.with_needs(needs), &[]));

@@ -55,19 +55,6 @@ impl RuleSet {
         explanation
     }
 
-    /// The rules whose arms have the actions of the host's decision: names of rules for any state, or paths of states.
-    #[must_use]
-    pub fn acting_rules(&self, snapshot: &Snapshot) -> Vec<String> {
-        let steps = self.decide(snapshot).trace.steps;
-        let applied = steps.iter().filter(|step| matches!(step.result, ArmResult::Taken | ArmResult::Blocked));
-        let name = |step: &TraceStep| {
-            let arm = self.arms.get(step.arm as usize).filter(|arm| !arm.actions.is_empty())?;
-            let state = self.states.iter().find(|state| state.arms.contains(&(step.arm as usize)));
-            arm.rule.as_deref().or(state.map(|state| state.path.as_str())).map(str::to_owned)
-        };
-        applied.filter_map(name).collect()
-    }
-
     /// The current time limit of the host's state in seconds, if there is one.
     #[must_use]
     pub fn sla(&self, snapshot: &Snapshot) -> Option<i64> {

@@ -69,28 +69,13 @@ pub enum Verdict {
 }
 
 impl RuleSet {
-    /// Whether the pack has a `never` line.
-    #[must_use]
-    pub fn declares_invariants(&self) -> bool {
-        !self.invariants.is_empty()
-    }
-
     /// Decides the pack's invariants, in their order.
     #[must_use]
     pub fn prove(&self, impacts: ImpactOf) -> Vec<Proof> {
         self.decide_all(&Vec::from_iter(&self.invariants), impacts)
     }
 
-    /// Decides for this pack the invariants in a file of another, as far as they read no health report.
-    #[must_use]
-    pub fn prove_those_of(&self, other: &Self, file: &str, impacts: ImpactOf) -> Vec<Proof> {
-        let fits = |one: &&Invariant| {
-            *one.place.file == *file && one.conditions.iter().all(|(guard, _)| guard.reads.reports.is_empty())
-        };
-        self.decide_all(&Vec::from_iter(other.invariants.iter().filter(fits)), impacts)
-    }
-
-    fn decide_all(&self, invariants: &[&Invariant], impacts: ImpactOf) -> Vec<Proof> {
+    pub(crate) fn decide_all(&self, invariants: &[&Invariant], impacts: ImpactOf) -> Vec<Proof> {
         if invariants.is_empty() {
             return Vec::new();
         }

@@ -122,13 +122,15 @@ impl Controller {
         }
         let options = setup.options.clone();
         let settings = RuleSettings { switches, options, dir: None, changed_share: 0.2, replace: false };
-        let mut site = Site::resume(store.clone(), Some(Arc::clone(network)), settings, active);
-        if let Some(year) = &setup.year {
-            site = site.with_settings(OperationSettings::from_config(&year.config, Default::default(), None));
-        }
-        let mut interlocks = site.reconcile_settings().interlocks;
-        (interlocks.max_interruptions, interlocks.dpu_wait_secs) = (setup.budget, DPU_WAIT_SECS);
-        let site = site.with_interlocks(interlocks).with_boot(setup.has_boot_service.then(boot_service).transpose()?);
+        let mut operations = match &setup.year {
+            Some(year) => OperationSettings::from_config(&year.config, Default::default(), None),
+            None => OperationSettings::default(),
+        };
+        operations.interlocks.max_interruptions = setup.budget;
+        operations.interlocks.dpu_wait_secs = DPU_WAIT_SECS;
+        operations.boot = setup.has_boot_service.then(boot_service).transpose()?;
+        operations.delegated = [OthersFulfil::UserData].into();
+        let site = Site::resume(store.clone(), Some(Arc::clone(network)), settings, active).with_settings(operations);
         let site = match &setup.year {
             Some(year) => {
                 let inspector = controller::rollout_inspector(None, setup.has_boot_service);
@@ -145,8 +147,7 @@ impl Controller {
         store.interfere(Arc::clone(&database) as _);
         let rules = Arc::clone(packs.rules());
         let notifier = Notifier::new(&site, NonZeroU32::new(1_000).context("a rate of notifications")?);
-        let forge =
-            ForgeService::of(&site).with_others([OthersFulfil::UserData].into()).notifying(Some(notifier.clone()));
+        let forge = ForgeService::of(&site).notifying(Some(notifier.clone()));
         let operators = SiteService::of(&site);
         let bmcs = Arc::new(Bmcs { machines: machines.clone(), database: Arc::clone(&database) });
         let mut reconcile_settings = site.reconcile_settings();

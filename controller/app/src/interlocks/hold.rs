@@ -38,12 +38,9 @@ pub enum Interlock {
 }
 
 impl Interlock {
-    /// The interlocks of release 0.4.0. [`Self::all`] has every one.
-    pub const ALL: [Self; 5] = [Self::Tenant, Self::Database, Self::Machine, Self::Budget, Self::Wipe];
-
     /// Returns every interlock.
     pub fn all() -> impl Iterator<Item = Self> {
-        Self::ALL.into_iter().chain([Self::Fleet])
+        [Self::Tenant, Self::Database, Self::Machine, Self::Budget, Self::Wipe, Self::Fleet].into_iter()
     }
 
     /// Returns the name that commands and metrics use.

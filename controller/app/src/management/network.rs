@@ -54,10 +54,8 @@ impl ManagementNetwork {
         Arc::clone(&self.0.leases.borrow())
     }
 
-    /// Notified whenever the leases change, which includes renewals.
-    #[must_use]
-    #[deprecated(note = "read `leases` when they are needed")]
-    pub fn lease_changes(&self) -> watch::Receiver<Arc<Leases>> {
+    /// Returns a receiver of all leases. Only the released [`Self::lease_changes`] needs one.
+    pub(crate) fn watch_leases(&self) -> watch::Receiver<Arc<Leases>> {
         self.0.leases.subscribe()
     }
 

@@ -1,8 +1,8 @@
 //! What all operations work with, and the one way in which they change the site.
 
-use std::{collections::BTreeSet, sync::Arc};
+use std::sync::Arc;
 
-use fleet::{OthersFulfil, SiteCache, VirtualFunctions, network::SiteNetwork};
+use fleet::{SiteCache, network::SiteNetwork};
 use store::{Author, DirtyHosts, Reserve, Store};
 use tokio::sync::Mutex;
 
@@ -73,32 +73,6 @@ impl Operations {
         }
     }
 
-    /// Also accepts features of instances that other systems on the site provide.
-    #[must_use]
-    pub fn delegating(mut self, features: BTreeSet<OthersFulfil>) -> Self {
-        self.settings_mut().delegated = features;
-        self
-    }
-
-    /// Accepts interfaces on so many virtual functions of each DPU.
-    #[must_use]
-    pub fn with_virtual_functions(mut self, virtual_functions: VirtualFunctions) -> Self {
-        self.settings_mut().virtual_functions = virtual_functions;
-        self
-    }
-
-    /// Whether a request that names an unknown tenant is refused. Otherwise it creates that.
-    #[must_use]
-    pub fn requiring_known_tenants(mut self, tenants_must_exist: bool) -> Self {
-        self.settings_mut().tenants_must_exist = tenants_must_exist;
-        self
-    }
-
-    /// Returns the settings for a change. Clones that were made before keep theirs.
-    pub(crate) fn settings_mut(&mut self) -> &mut OperationSettings {
-        Arc::make_mut(&mut self.settings)
-    }
-
     /// Returns the hosts that need no attention, for counts of the fleet.
     #[must_use]
     pub fn quiet_hosts(&self) -> &QuietHosts {
@@ -109,13 +83,6 @@ impl Operations {
     #[must_use]
     pub fn management(&self) -> &ManagementNetwork {
         &self.management
-    }
-
-    /// Serves a site that has a boot service, or none.
-    #[must_use]
-    pub fn with_boot(mut self, boot: Option<Arc<BootService>>) -> Self {
-        self.settings_mut().boot = boot;
-        self
     }
 
     /// The boot service, if the site has one.
@@ -152,9 +119,8 @@ impl Operations {
         &self.queries
     }
 
-    /// The network settings that the site has started with, or the error for a site that has none.
-    #[deprecated(note = "a rollout outdates these settings: use `active_network`")]
-    pub fn network(&self) -> Result<&SiteNetwork, OpError> {
+    /// The network settings that the site has started with. Only the released [`Self::network`] needs them.
+    pub(crate) fn first_network(&self) -> Result<&SiteNetwork, OpError> {
         self.first_network.as_deref().ok_or_else(no_network)
     }
 

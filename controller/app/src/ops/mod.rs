@@ -32,7 +32,6 @@ mod keyed_id;
 mod names;
 mod networks;
 mod paging;
-mod plain_errors;
 mod public_addresses;
 mod quiet_hosts;
 mod reason;

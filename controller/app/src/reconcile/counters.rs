@@ -173,13 +173,6 @@ impl ReconcileCounters {
         self.undeclared.lock().unwrap_or_else(PoisonError::into_inner).values().sum()
     }
 
-    /// How many hosts have exceeded their state's time limit, by state.
-    #[must_use]
-    #[deprecated(note = "use `host_gauges().over_limit`")]
-    pub fn overdue_by_state(&self) -> BTreeMap<String, u64> {
-        self.host_gauges().over_limit
-    }
-
     /// All counters now.
     #[must_use]
     pub fn figures(&self) -> ReconcileFigures {

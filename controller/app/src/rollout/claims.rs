@@ -22,7 +22,7 @@ impl FleetConfig {
 }
 
 impl Rollouts {
-    /// Enters what the controller's settings claim. Call it once, before [`Self::start_with`].
+    /// Enters what the controller's settings claim. Call it once, before [`Self::start_with_servers`].
     pub fn set_configured_claims(&self, claims: Vec<Claim>) {
         self.fleet.configured_claims.get_or_init(|| claims);
     }

@@ -46,19 +46,11 @@ pub enum Started {
 }
 
 impl Rollouts {
-    /// Loads the stored state, and begins a rollout of the site file's settings if the file has been edited.
+    /// Loads the stored state, and begins a rollout of the site file's settings and servers if the file has been edited.
     ///
     /// # Errors
     /// Fails without a change if the settings cannot work or do not fit what is in use. It also fails if the database
     /// does.
-    pub async fn start_with(&self, file: &SiteNetwork) -> Result<Started, AdoptError> {
-        Box::pin(self.start_with_servers(file, &SiteServers::default())).await
-    }
-
-    /// Starts like [`Self::start_with`], for a site file that may name servers.
-    ///
-    /// # Errors
-    /// Fails as that does.
     pub async fn start_with_servers(&self, file: &SiteNetwork, servers: &SiteServers) -> Result<Started, AdoptError> {
         let loaded = self.load(file).await?;
         let adopted = adopted_digest(&mut self.store.read().await?).await?;
@@ -82,6 +74,13 @@ impl Rollouts {
             Started::AsBefore => Ok(Started::AtOnce),
             started => Ok(started),
         }
+    }
+
+    /// Returns the servers that the site has stored last: those of an open rollout, or else the active ones.
+    pub(crate) async fn stored_servers(&self, file: &SiteNetwork) -> Result<Arc<SiteServers>, AdoptError> {
+        let Some(loaded) = self.load(file).await? else { return Ok(Arc::default()) };
+        let newest = loaded.view.target.unwrap_or(loaded.view.active);
+        Ok(Arc::clone(&newest.servers))
     }
 
     /// Returns the view of a site without a stored state, which is either new or upgraded from an earlier release.

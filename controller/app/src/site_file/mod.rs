@@ -34,11 +34,13 @@ use self::{
     section::Section,
 };
 
+#[allow(deprecated, reason = "a released name stays")]
+pub use crate::released::check_new_addresses;
 pub use bmc_url::{canonical as canonical_bmc_url, has_odd_address as has_odd_bmc_address};
 pub use document::SiteFileError;
 pub use group::read_security_group;
 pub use host_spec::{SpecFault, check_entries, check_hosts, is_expected};
-pub use new_addresses::{check_new_addresses, check_new_addresses_beside};
+pub use new_addresses::check_new_addresses_beside;
 
 const PARTS: [&str; 7] = ["network", "hosts", "bmc", "skus", "infiniband", "attestation", "validation"];
 const SHAPE: &str = "a site file is a mapping of `network` and `hosts`";
@@ -127,16 +129,8 @@ impl SiteFile {
         Self::whole(file, text).map(|whole| whole.file)
     }
 
-    /// Reads only `network` of a site file, so that no file or command that its hosts name is touched. An ambiguous value
-    /// is an error.
-    ///
-    /// # Errors
-    /// All errors in it.
-    pub fn parse_network(file: &str, text: &str) -> Result<Option<SiteNetwork>, SiteFileError> {
-        Self::parse_network_and_servers(file, text).map(|(network, _)| network)
-    }
-
-    /// Reads like [`Self::parse_network`], and also returns the servers that `network` names.
+    /// Reads only `network` of a site file, with the servers that it names, so that no file or command that its hosts name
+    /// is touched. An ambiguous value is an error.
     ///
     /// # Errors
     /// All errors in it.

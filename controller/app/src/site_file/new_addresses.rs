@@ -10,19 +10,8 @@ use fleet::{
 
 use super::{bmc_url::has_odd_address, host_spec::SpecFault};
 
-/// Refuses new MAC addresses that no port can have, and new BMCs at addresses that have another holder.
-///
-/// # Errors
-/// All of them.
-pub fn check_new_addresses(
-    hosts: &[NewHost],
-    network: Option<&SiteNetwork>,
-    known: &SiteCache,
-) -> Result<(), Vec<SpecFault>> {
-    check_new_addresses_beside(hosts, network, known, &[])
-}
-
-/// Is like [`check_new_addresses`], with claims that the cache does not know of. A BMC among them is not new.
+/// Refuses new MAC addresses that no port can have, and new BMCs at addresses that have another holder. `others` are
+/// the claims that the cache does not know of. A BMC among them is not new.
 ///
 /// # Errors
 /// All of them.

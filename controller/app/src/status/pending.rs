@@ -6,15 +6,11 @@ use rules::{Purpose, Purposes};
 use types::Timestamp;
 
 use crate::facts;
+#[allow(deprecated, reason = "released names stay")]
+pub use crate::released::{pending_requests, with_pending_macs};
 
 /// How the facts begin by which a rotation of credentials is requested.
 const CREDENTIALS: &str = "credentials.";
-
-/// [`pending_requests_with`] for a pack that declares no purposes.
-#[must_use]
-pub fn pending_requests(record: &HostRecord) -> Vec<PendingRequest> {
-    pending_requests_with(record, &Purposes::default())
-}
 
 /// A host's requests, and the rotations of credentials that are due, each with what it waits for.
 #[must_use]
@@ -73,12 +69,6 @@ fn its_turn(record: &HostRecord, purposes: &Purposes, requested: Timestamp) -> S
 
 fn next_decision(record: &HostRecord) -> String {
     format!("the next evaluation of the rules (the host is in {})", record.life.state)
-}
-
-/// [`reason_with_macs`] for a pack that declares no purposes.
-#[must_use]
-pub fn with_pending_macs(record: &HostRecord, reason: &str) -> String {
-    reason_with_macs(record, &Purposes::default(), reason)
 }
 
 /// The reason for a wait, with the MACs that decommissioning waits for, if any, and how to confirm one.

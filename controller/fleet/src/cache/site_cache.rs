@@ -328,11 +328,6 @@ impl SiteCache {
         SiteStats { pools: self.pool_usage(), ..self.read().stats(since) }
     }
 
-    /// [`Self::hosts_updating_in`] for a pack that declares no purposes.
-    pub fn hosts_updating(&self) -> u64 {
-        self.hosts_updating_in(&|state| rules::Purposes::default().is_update(state))
-    }
-
     /// Returns how many hosts count against the limit for concurrent updates: those that have a slot, and those in a
     /// state for which `is_update` is true.
     pub fn hosts_updating_in(&self, is_update: &dyn Fn(&str) -> bool) -> u64 {

@@ -14,6 +14,7 @@ pub struct SiteStats {
     /// Hosts whose last decision was an error.
     pub failing: u64,
     /// Hosts that count against the limit for concurrent updates, under a pack that declares no purposes.
+    #[deprecated(note = "it ignores the pack's purposes: use `SiteCache::hosts_updating_in`")]
     pub updating: u64,
     /// Hosts whose update waits because of that limit.
     pub updates_queued: u64,
@@ -51,7 +52,7 @@ impl SiteStats {
         add_named(&mut self.hosts_by_state, record.life.state.as_str());
         add(&mut self.waiting, record.life.outcome.kind == OutcomeKind::Wait);
         add(&mut self.failing, record.life.outcome.kind == OutcomeKind::Error);
-        add(&mut self.updating, record.holds_update_slot());
+        self.count_updating(record, sign);
         add(&mut self.updates_queued, record.update_slot() == Some(UpdateSlot::Queued));
         add(&mut self.instances, record.instance.is_some());
         if let Some((interlock, _)) = record.life.outcome.interlock() {

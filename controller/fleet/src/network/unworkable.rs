@@ -21,15 +21,8 @@ use crate::{
 const MAX_TUNNELLED_MTU: u32 = 9166;
 
 impl SiteNetwork {
-    /// Each value that cannot work, as `field: cause`, with the field as it is named within `network`.
-    #[must_use]
-    pub fn unworkable_values(&self) -> Vec<String> {
-        let mut faults = self.invalid_values();
-        faults.extend(self.claims().overlaps().iter().map(ToString::to_string));
-        faults
-    }
-
-    /// Returns those of [`Self::unworkable_values`] that are not overlaps in the table of claims.
+    /// Returns each value that cannot work, as `field: cause`, with the field as it is named within `network`. Overlaps are
+    /// left to the table of claims.
     #[must_use]
     pub fn invalid_values(&self) -> Vec<String> {
         let mut faults = self.unworkable_addresses();

@@ -64,17 +64,6 @@ impl HostRecord {
         self.finding(&self.host.id, FindingId::PERIODIC_WORK_SLOT).is_some()
     }
 
-    /// True if the host is in a state of an update, under a pack that declares no purposes. [`Purposes::is_update`]
-    /// answers for any pack.
-    pub fn is_in_update_state(&self) -> bool {
-        Purposes::default().is_update(self.life.state.as_str())
-    }
-
-    /// [`Self::holds_update_slot_with`] for a pack that declares no purposes.
-    pub fn holds_update_slot(&self) -> bool {
-        self.holds_update_slot_with(&Purposes::default())
-    }
-
     /// True if the host counts against the limit. In a state of an update it does so even if its request was withdrawn.
     pub fn holds_update_slot_with(&self, purposes: &Purposes) -> bool {
         purposes.is_update(self.life.state.as_str()) || self.update_slot() == Some(UpdateSlot::Granted)

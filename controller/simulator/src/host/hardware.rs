@@ -4,11 +4,10 @@ use host_agent::simulated::FakeMachine;
 use proto::{
     common::MachineId,
     forge::{MachineDiscoveryInfo, machine_discovery_info::DiscoveryData},
-    hardware::{DiskWipe, WipeReport},
     machine_discovery::DiscoveryInfo,
 };
 
-fn inventory(machine: &MachineId, serial: &str, mac: &str) -> DiscoveryInfo {
+pub(crate) fn inventory(machine: &MachineId, serial: &str, mac: &str) -> DiscoveryInfo {
     // Without a boot it needs no directory.
     FakeMachine::new("/dev/null".into(), &machine.id, serial, mac).inventory()
 }
@@ -20,20 +19,5 @@ pub fn inventory_report(machine: &MachineId, serial: &str, mac: &str) -> Machine
         machine_id: Some(machine.clone()),
         discovery_data: Some(DiscoveryData::Info(inventory(machine, serial, mac))),
         ..MachineDiscoveryInfo::default()
-    }
-}
-
-/// The report that all disks of that inventory are wiped.
-#[must_use]
-#[deprecated(note = "make a `WipeReport` from the disks of `inventory_report`")]
-pub fn wipe_report(machine: &MachineId) -> WipeReport {
-    let wiped = |disk| DiskWipe {
-        disk: Some(disk),
-        method: "simulated".to_owned(),
-        verified_samples: 16,
-        ..DiskWipe::default()
-    };
-    WipeReport {
-        disks: inventory(machine, "", "").inventory.unwrap_or_default().disks.into_iter().map(wiped).collect(),
     }
 }

@@ -26,9 +26,8 @@ mod vendor_service;
 
 pub use boot::controller_address;
 pub use config::{SimHostConfig, SystemConfig};
+pub(crate) use hardware::inventory;
 pub use hardware::inventory_report;
-#[allow(deprecated, reason = "a released name stays")]
-pub use hardware::wipe_report;
 pub use identity::DpuCard;
 pub use serve::{SimBmc, serve_bmcs};
 pub use tpm::Attestation;

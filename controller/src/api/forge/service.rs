@@ -1,12 +1,12 @@
 //! The state of the site protocol's server.
 
-use std::{collections::BTreeSet, sync::Arc};
+use std::sync::Arc;
 
 use app::{
     ops::{Operations, Role},
     rule_packs::RuleQueries,
 };
-use fleet::{NicoAgent, OthersFulfil, network::SiteNetwork};
+use fleet::{NicoAgent, network::SiteNetwork};
 use store::{DirtyHosts, Store};
 
 use super::notify::Notifier;
@@ -22,7 +22,7 @@ use crate::{
 /// The site protocol's server.
 #[derive(Clone)]
 pub struct ForgeService {
-    pub(super) ops: Operations,
+    pub(crate) ops: Operations,
     pub(super) issuer: Option<Arc<Issuer>>,
     pub(super) nico_agent: Arc<NicoAgent>,
     /// Limits log lines about DPUs that got no certificate.
@@ -77,18 +77,6 @@ impl ForgeService {
     #[must_use]
     pub fn with_nico_agent(self, settings: NicoAgent) -> Self {
         Self { nico_agent: Arc::new(settings), ..self }
-    }
-
-    /// Accepts features of instances that other systems on the site provide.
-    #[must_use]
-    pub fn with_others(self, fulfil: BTreeSet<OthersFulfil>) -> Self {
-        Self { ops: self.ops.delegating(fulfil), ..self }
-    }
-
-    /// Accepts interfaces on so many virtual functions of each DPU.
-    #[must_use]
-    pub fn with_virtual_functions(self, count: fleet::VirtualFunctions) -> Self {
-        Self { ops: self.ops.with_virtual_functions(count), ..self }
     }
 }
 

@@ -67,11 +67,11 @@ pub struct SiteService {
     /// `None` if this controller does not call BMCs.
     pub(super) bmc_query: Option<BmcQuery>,
     /// `None` if this controller does not call BMCs.
-    pub(super) explorer: Option<Explorer>,
+    pub(crate) explorer: Option<Explorer>,
     /// `None` if this controller does not call BMCs.
-    sensors: Option<SensorQuery>,
+    pub(crate) sensors: Option<SensorQuery>,
     /// `None` if this controller does not call BMCs.
-    consoles: Option<app::consoles::Consoles>,
+    pub(crate) consoles: Option<app::consoles::Consoles>,
     /// Whether DPUs can get certificates from this controller.
     pub(super) signs_certificates: bool,
     /// `None` if this controller serves no web page.
@@ -81,7 +81,7 @@ pub struct SiteService {
     /// The directory of a development site; empty on a real one.
     pub(super) development: Arc<str>,
     pub(super) drivers: DriverBoard,
-    pub(super) stop: watch::Receiver<bool>,
+    pub(crate) stop: watch::Receiver<bool>,
 }
 
 impl SiteService {
@@ -151,42 +151,18 @@ impl SiteService {
         Self { bmc_query: Some(bmc_query), ..self }
     }
 
-    /// Also reads hosts' sensors and their BMCs' logs when operators request it.
-    #[must_use]
-    pub fn reading_sensors(self, sensors: SensorQuery) -> Self {
-        Self { sensors: Some(sensors), ..self }
-    }
-
     pub(super) fn sensors(&self) -> Result<&SensorQuery, tonic::Status> {
         self.sensors.as_ref().ok_or_else(|| tonic::Status::unavailable("this controller does not call BMCs"))
-    }
-
-    /// Also opens these consoles.
-    #[must_use]
-    pub fn with_consoles(self, consoles: app::consoles::Consoles) -> Self {
-        Self { consoles: Some(consoles), ..self }
     }
 
     pub(super) fn consoles(&self) -> Result<&app::consoles::Consoles, tonic::Status> {
         self.consoles.as_ref().ok_or_else(|| tonic::Status::unavailable("this controller does not call BMCs"))
     }
 
-    /// Also discovers hosts when operators request it.
-    #[must_use]
-    pub fn discovering(self, explorer: Explorer) -> Self {
-        Self { explorer: Some(explorer), ..self }
-    }
-
     /// Also replays the decisions of this log.
     #[must_use]
     pub fn replaying(self, decisions: Option<Arc<DecisionLog>>) -> Self {
         Self { decisions, ..self }
-    }
-
-    /// Ends open streams once `stop` is true.
-    #[must_use]
-    pub fn until(self, stop: watch::Receiver<bool>) -> Self {
-        Self { stop, ..self }
     }
 
     /// Also lists the drivers of this board.

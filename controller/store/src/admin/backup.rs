@@ -15,7 +15,7 @@ use super::{
         BackupError, Copied, DATABASE, LOGINS, NewBackup, at, create_private, give_to_owner_of_directory, mark,
         site_in, sync_beside,
     },
-    backup_logins::{Merge, copy_checked, restore_external},
+    backup_logins::{Merge, copy_checked},
     first_release,
 };
 use crate::{
@@ -88,14 +88,6 @@ pub async fn restore(config: &Config, directory: &Path, who: &str, reason: &str)
     discard();
     sync_beside(&database)?;
     Ok(Copied { hosts: site.hosts, former, warning, ..copied })
-}
-
-/// Pauses the site in a database that was restored by other means.
-///
-/// # Errors
-/// As for [`restore_external`].
-pub async fn note_restored(config: &Config, who: &str, reason: &str) -> Result<Copied, BackupError> {
-    restore_external(config, None, who, reason).await
 }
 
 /// The files of the database and of the logins.

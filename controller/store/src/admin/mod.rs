@@ -17,7 +17,7 @@ mod scratch_copy;
 mod size;
 mod suspended_tokens;
 
-pub use backup::{back_up, note_restored, restore};
+pub use backup::{back_up, restore};
 pub use backup_files::{BackupError, Copied};
 pub use backup_logins::{back_up_logins, restore_external, restore_logins};
 pub use inspect::Inspected;

@@ -31,15 +31,11 @@ impl Tx {
         found.iter().map(|row| Row(row).text("id")).collect()
     }
 
-    /// [`Tx::add_host`] for hosts that are new, with their DPUs: neither known nor forgotten.
+    /// Is like [`Tx::add_host`], for hosts that are new, with their DPUs: neither known nor forgotten. The pack's purposes
+    /// say in which states a host is taken over.
     ///
     /// # Errors
     /// [`super::StoreError::Taken`] if one of them is known, or has the name of another.
-    pub async fn add_new_hosts(&mut self, hosts: &[&NewHost], now: Timestamp) -> Result<()> {
-        self.add_new_hosts_with(&Purposes::default(), hosts, now).await
-    }
-
-    /// [`Tx::add_new_hosts`] under a pack with these purposes, which say in which states a host is taken over.
     pub async fn add_new_hosts_with(&mut self, purposes: &Purposes, hosts: &[&NewHost], now: Timestamp) -> Result<()> {
         let version = ConfigVersion::first(now.micros()).to_string();
         for some in hosts.chunks(CHUNK) {

@@ -248,7 +248,7 @@ async fn tokens_and_their_last_use_outlast_a_restart_but_not_a_restore(database:
     assert_eq!(lists_hosts(daemon.channel().await, &secret).await, Code::Ok);
     daemon.stop().await;
 
-    store::note_restored(&settings(false), "ada", "a drill").await.unwrap();
+    store::restore_external(&settings(false), None, "ada", "a drill").await.unwrap();
     let daemon = start(dir.path(), settings(false)).await;
     assert_eq!(lists_hosts(daemon.channel().await, &secret).await, Code::Unauthenticated);
     daemon.stop().await;

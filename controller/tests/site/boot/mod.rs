@@ -44,7 +44,7 @@ impl Booting {
         let switches = rules::Site { boot_service: config.site.boot_service, ..bare_site() };
         let (settings, rules) = (RuleSettings { switches, ..rule_settings() }, rules::load_pack(pack).unwrap());
         let site = Site::resume(store, Some(site_network()), settings, Arc::new(rules));
-        let site = site.with_boot(Some(Arc::new(service)));
+        let site = crate::support::with_settings(&site, |settings| settings.boot = Some(Arc::new(service)));
         Self { site: TestSite::of(&site), ops: site.operations() }
     }
 

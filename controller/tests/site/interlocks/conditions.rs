@@ -20,7 +20,7 @@ async fn shown_to_tenant(site: &ManagedSite) -> Server {
     let instance = site.record(1).await.instance.unwrap();
     let tenant = Caller::new(Role::OfTenant(instance.tenant.as_str().into()), None);
     let request = ServerRef { server: instance.id.to_string(), ..Default::default() };
-    let server = site.app.operations().server(&tenant, &request).await.unwrap();
+    let server = site.app.operations().server_detailed(&tenant, &request).await.unwrap();
     assert!(!server.details.contains("host-1"), "{server:?}");
     server
 }

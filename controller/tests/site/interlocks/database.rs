@@ -55,7 +55,7 @@ pub(super) async fn resume(site: &ManagedSite, force: bool) -> site::ResumeSiteR
 
 pub(super) async fn restored(site: ManagedSite) -> ManagedSite {
     site.store.close().await;
-    ::store::note_restored(&Config { database: site.database.url.clone(), ..Config::default() }, "ada", "")
+    ::store::restore_external(&Config { database: site.database.url.clone(), ..Config::default() }, None, "ada", "")
         .await
         .unwrap();
     let site = site.reopen().await;

@@ -83,7 +83,7 @@ async fn only_new_addresses_of_machines_have_to_work() {
     };
     let faults = async |hosts: &[controller::store::NewHost]| {
         let known = site.store.cached().await.unwrap();
-        let checked = app::site_file::check_new_addresses(hosts, Some(&site.network), &known);
+        let checked = app::site_file::check_new_addresses_beside(hosts, Some(&site.network), &known, &[]);
         Vec::from_iter(checked.err().into_iter().flatten().map(|fault| fault.field))
     };
     for (old, new, field) in [
@@ -126,7 +126,7 @@ async fn virtual_functions_that_hbn_lacks_are_refused_unless_the_site_has_them()
     }
     site.allocate(allocation(1, with(13))).await.unwrap();
 
-    let larger = site.forge.clone().with_virtual_functions(16_u32.try_into().unwrap());
+    let larger = site.forge_with(|settings| settings.virtual_functions = 16_u32.try_into().unwrap());
     let id = larger.allocate_instance(Request::new(allocation(2, with(15)))).await.unwrap().into_inner().id.unwrap();
     let refusal = site.update(&id, instance_config(with(14))).await.unwrap_err();
     assert!(refusal.message().starts_with(&fault(14)), "{refusal}");

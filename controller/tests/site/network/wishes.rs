@@ -214,7 +214,7 @@ async fn no_wish_is_lost() {
     for n in 1..=46 {
         site.acknowledge_all(n).await;
     }
-    let forge = site.forge.clone().with_others(BTreeSet::new());
+    let forge = site.forge_with(|settings| settings.delegated.clear());
     let wishes = wishes(&blue, &green);
     let all: BTreeSet<String> =
         wishes.iter().flat_map(|(fields, _)| fields).map(|(field, _)| (*field).to_owned()).collect();
@@ -298,7 +298,7 @@ async fn what_others_fulfil_is_accepted_and_stays() {
     assert_eq!(instance.config.unwrap().os, os("#cloud-config"));
 
     // The site no longer has anybody for it: what is there stays, and nothing new comes.
-    let forge = site.forge.clone().with_others(BTreeSet::new());
+    let forge = site.forge_with(|settings| settings.delegated.clear());
     let change = async |user_data: &str| {
         let mut config = instance_config(vec![interface(&vpc.prefixes[0])]);
         config.os = os(user_data);

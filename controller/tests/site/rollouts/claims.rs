@@ -56,7 +56,7 @@ impl Rolling {
 
     async fn give_block(&self, block: &str) -> Result<(), String> {
         let request = CreateTenantRequest { name: "globex".into(), blocks: vec![block.into()], ..Default::default() };
-        let created = self.app.operations().create_tenant(&Caller::new(Role::Operator, None), request).await;
+        let created = self.app.operations().create_tenant_detailed(&Caller::new(Role::Operator, None), request).await;
         created.map(drop).map_err(|error| error.to_string())
     }
 

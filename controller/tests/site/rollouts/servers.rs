@@ -46,6 +46,19 @@ async fn a_new_address_goes_in_stages_and_back_if_a_dpu_cannot_reach_it() {
 }
 
 #[tokio::test]
+#[allow(deprecated, reason = "it tests the released form")]
+async fn a_start_in_the_form_of_an_earlier_release_keeps_the_servers() {
+    let site = Rolling::start(2).await;
+    site.apply(site::RolloutRequest { at_once: true, ..request_with(MOVED) }).await.unwrap();
+    site.acknowledge_fleet().await;
+    let (site, _) = site.restart(&file_with(MOVED)).await;
+
+    let started = site.app.rollouts().start_with(&site.network).await.unwrap();
+    assert!(matches!(started, Started::AsBefore), "{started:?}");
+    assert_eq!(told(&site, 1).await, ["https://controller.site.example:1079"]);
+}
+
+#[tokio::test]
 async fn a_plan_names_the_dpus_that_keep_their_servers_and_refuses_a_tenants_address() {
     let site = Rolling::start(2).await;
     let plan = async |line| site.operators.plan_rollout(Request::new(request_with(line))).await.unwrap().into_inner();
@@ -64,7 +77,7 @@ fn servers_become_services_and_unusable_ones_are_refused() {
             "network: {{asn: 65001, loopback_prefix: 10.0.0.0/24, admin: {{prefix: 10.0.1.0/24, vlan: 16}}, \
              vni_pool: {{first: 100, last: 200}}, vlan_pool: {{first: 100, last: 200}}, {line}}}"
         );
-        SiteFile::parse_network("site.yaml", &text).map(|network| network.unwrap().services)
+        SiteFile::parse_network_and_servers("site.yaml", &text).map(|(network, _)| network.unwrap().services)
     };
     assert_eq!(parse("nameservers: [10.1.0.53]").unwrap(), None);
     let both =

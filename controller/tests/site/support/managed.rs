@@ -247,14 +247,16 @@ impl ManagedSite {
         let boot = Arc::new(app::boot::BootService::new(&boot, server).unwrap());
         let settings = RuleSettings { switches, ..rule_settings() };
         let rules = self.packs.rules().current();
-        let app = Site::resume(self.store.clone(), Some(site_network()), settings, rules).with_boot(Some(boot));
+        let app = Site::resume(self.store.clone(), Some(site_network()), settings, rules);
+        let app = super::with_settings(&app, |settings| settings.boot = Some(boot));
         let (site, operators, packs) = (TestSite::of(&app), SiteService::of(&app), Arc::clone(app.packs()));
         Self { app, site, operators, packs, ..self }
     }
 
     /// The same site with these lines in its table `[wipe]`.
     pub(crate) fn with_wipe(self, lines: &str) -> Self {
-        let app = self.app.clone().with_wipe(fleet::Config::parse("c", &format!("[wipe]\n{lines}")).unwrap().wipe);
+        let wipe = fleet::Config::parse("c", &format!("[wipe]\n{lines}")).unwrap().wipe;
+        let app = super::with_settings(&self.app, |settings| settings.wipe = wipe);
         Self { site: TestSite::of(&app), operators: SiteService::of(&app), app, ..self }
     }
 

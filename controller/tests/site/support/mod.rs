@@ -22,6 +22,7 @@ use std::{
     sync::Arc,
 };
 
+use app::ops::OperationSettings;
 use controller::{
     DirtyHosts, ForgeService, OthersFulfil, RuleSettings, Site, SiteFile, Timestamp, add_hosts, check_hosts,
     network::{SiteNetwork, create_vpc, peer_vpcs},
@@ -114,6 +115,15 @@ pub(crate) struct TestSite {
     pub(crate) network: Arc<SiteNetwork>,
     pub(crate) forge: ForgeService,
     pub(crate) dirty: DirtyHosts,
+    /// The site that `forge` serves.
+    served: Site,
+}
+
+/// Returns the same site with other settings of its operations.
+pub(crate) fn with_settings(site: &Site, edit: impl FnOnce(&mut OperationSettings)) -> Site {
+    let mut settings = site.settings().clone();
+    edit(&mut settings);
+    site.clone().with_settings(settings)
 }
 
 /// A site file with so many hosts, counted from 1, of two DPUs each. Nobody answers for their BMCs.
@@ -183,13 +193,19 @@ impl TestSite {
     pub(crate) fn of(site: &Site) -> Self {
         // Agents with a metadata service, and a boot server.
         let others = [OthersFulfil::Ipxe, OthersFulfil::PhoneHome, OthersFulfil::UserData, OthersFulfil::Keysets];
-        let forge = ForgeService::of(site).with_others(others.into());
+        let served = with_settings(site, |settings| settings.delegated = others.into());
         Self {
             store: site.store().clone(),
             network: site.network().unwrap().clone(),
-            forge,
+            forge: ForgeService::of(&served),
             dirty: site.dirty().clone(),
+            served,
         }
+    }
+
+    /// Returns a server for the same site that obeys other settings.
+    pub(crate) fn forge_with(&self, edit: impl FnOnce(&mut OperationSettings)) -> ForgeService {
+        ForgeService::of(&with_settings(&self.served, edit))
     }
 
     /// Adds hosts, or what has changed of them, as the site file and operators do.

@@ -261,7 +261,7 @@ fn a_pool_that_cannot_work_is_refused() {
         ("{a b: 198.18.0.0/24}", "a pool's name"),
     ] {
         let text = site_text(1).replace("  domain:", &format!("  public_pools: {pools}\n  domain:"));
-        let error = SiteFile::parse_network("site.yaml", &text).unwrap_err().to_string();
+        let error = SiteFile::parse_network_and_servers("site.yaml", &text).unwrap_err().to_string();
         assert!(error.contains(fault), "{pools}: {error}");
     }
 }

@@ -117,7 +117,7 @@ async fn usage_outlasts_the_instance_and_its_host(database: &Database) {
     let ops = Operations::new(site.store.clone(), None, RuleQueries::new(rules, bare_site()), site.dirty.clone());
     let usage = async |tenant: &str, request: Value| {
         let caller = Caller::new(Role::OfTenant(tenant.into()), None);
-        json!(ops.usage(&caller, &serde_json::from_value(request).unwrap()).await.unwrap())
+        json!(ops.usage_detailed(&caller, &serde_json::from_value(request).unwrap()).await.unwrap())
     };
     let ids = [site.rent(1, &vpc).await, site.rent(2, &vpc).await].map(|instance| instance.id.unwrap());
     let both = format!("{} {}", ids[0].value, ids[1].value);

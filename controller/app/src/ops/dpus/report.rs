@@ -30,17 +30,8 @@ use crate::{
 const MAX_ERROR_CHARS: usize = 500;
 
 impl Operations {
-    /// Stores a DPU's report. One that repeats the last changes only a time in memory.
-    pub async fn report_dpu_status(
-        &self,
-        caller: &Caller,
-        observation: Observation,
-        health: health::HealthReport,
-    ) -> Result<(), OpError> {
-        self.report_dpu_status_with_holdings(caller, observation, health, None).await
-    }
-
-    /// Stores a DPU's report, with what its agent adds while the site refuses to configure the DPU.
+    /// Stores a DPU's report, with what its agent adds while the site refuses to configure the DPU. A report
+    /// that repeats the last changes only a time in memory.
     pub async fn report_dpu_status_with_holdings(
         &self,
         caller: &Caller,

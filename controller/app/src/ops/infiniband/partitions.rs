@@ -174,16 +174,7 @@ impl Operations {
         tx.commit_if_changed().await
     }
 
-    /// The partitions that match a filter, by key.
-    pub async fn find_partition_ids(
-        &self,
-        caller: &Caller,
-        filter: &forge::IbPartitionSearchFilter,
-    ) -> Result<Vec<common::IbPartitionId>, OpError> {
-        Ok(self.partition_id_page(caller, filter).await?.ib_partition_ids)
-    }
-
-    /// Works like [`Self::find_partition_ids`], and also returns the token of the next page.
+    /// Returns a page of the partitions that match a filter, by key, and the token of the next page.
     pub async fn partition_id_page(
         &self,
         caller: &Caller,

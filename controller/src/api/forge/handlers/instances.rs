@@ -1,6 +1,6 @@
 //! The calls on instances.
 
-use app::ops::instance_id;
+use app::ops::{OpError, instance_id};
 use proto::{common, forge};
 use tonic::Request;
 
@@ -43,7 +43,7 @@ pub(super) async fn update_instance_config(
     request: Request<forge::InstanceConfigUpdateRequest>,
 ) -> ForgeResult<forge::Instance> {
     let (caller, request) = service.split(request);
-    respond(service.ops.update_instance(&caller, request).await)
+    respond(service.ops.update_instance_detailed(&caller, request).await.map_err(OpError::from))
 }
 
 pub(super) async fn invoke_instance_power(

@@ -1,6 +1,6 @@
 //! The calls on security groups.
 
-use app::ops::Page;
+use app::ops::{OpError, Page};
 use proto::site;
 use tonic::Request;
 
@@ -19,7 +19,8 @@ pub(super) async fn put_security_group(
 ) -> SiteResult<site::SecurityGroup> {
     let (caller, request) = service.split(request);
     let warning = service.ops.new_tenant_warning(&caller, &request.tenant_organization_id);
-    warned(warning, respond(service.ops.put_security_group(&caller, request).await.map(group_to_proto)))
+    let stored = service.ops.put_security_group_detailed(&caller, request).await.map_err(OpError::from);
+    warned(warning, respond(stored.map(group_to_proto)))
 }
 
 pub(super) async fn update_security_group(

@@ -71,7 +71,7 @@ fn site_file(files: &FleetFiles) -> String {
 
 /// Makes these the operator's files. The controller reads the site file at its next start.
 fn keep_files(site: &mut Site, files: FleetFiles) -> Result<()> {
-    let network = SiteFile::parse_network("site.yaml", &site_file(&files))?;
+    let (network, _) = SiteFile::parse_network_and_servers("site.yaml", &site_file(&files))?;
     site.network = Arc::new(network.context("the site file has no network")?);
     site.world.rollouts.files = files;
     Ok(())
