@@ -6,7 +6,7 @@ use proto::{
     MachineId,
     forge::{MachineCertificate, MachineCertificateRenewRequest, forge_client::ForgeClient},
 };
-use sha2::{Digest as _, Sha256};
+use ring::digest::{SHA256, digest};
 use tonic::{
     Request,
     metadata::MetadataValue,
@@ -69,9 +69,8 @@ impl Renewal {
     /// When the renewal is due, in seconds since the epoch. It differs by DPU, so that the DPUs of a site do not all
     /// ask at once.
     fn due_at(&self, validity: &Validity) -> i64 {
-        let hash = Sha256::new().chain_update(self.machine.as_str()).chain_update(validity.begin.to_be_bytes());
-        let [first, second, ..]: [u8; 32] = hash.finalize().into();
-        let share = i64::from(u16::from_be_bytes([first, second]));
+        let hash = digest(&SHA256, &[self.machine.as_str().as_bytes(), &validity.begin.to_be_bytes()].concat());
+        let share = i64::from(u16::from_be_bytes(hash.as_ref().first_chunk().copied().unwrap_or_default()));
         let age = 5 * DAY + 2 * DAY * share / i64::from(u16::MAX);
         let halfway = validity.end.saturating_sub(validity.begin) / 2;
         validity.begin.saturating_add(age.min(halfway))

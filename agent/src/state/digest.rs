@@ -5,7 +5,7 @@ use std::{
     path::Path,
 };
 
-use sha2::{Digest as _, Sha256};
+use ring::digest::{Context, SHA256, digest};
 
 /// SHA-256 in hexadecimal.
 #[derive(Debug, Clone, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
@@ -16,28 +16,29 @@ impl Digest {
     /// The digest of several parts. The length of each is included, so moving text from one part to the next changes
     /// the digest.
     pub(crate) fn of(parts: &[&[u8]]) -> Self {
-        let mut hash = Sha256::new();
+        let mut hash = Context::new(&SHA256);
         for part in parts {
-            hash.update((part.len() as u64).to_be_bytes());
+            hash.update(&(part.len() as u64).to_be_bytes());
             hash.update(part);
         }
-        Self::finishing(hash)
+        Self::in_hexadecimal(hash.finish())
     }
 
     /// The digest of bytes as `sha256sum` prints it.
     pub(crate) fn of_bytes(bytes: &[u8]) -> Self {
-        Self::finishing(Sha256::new_with_prefix(bytes))
+        Self::in_hexadecimal(digest(&SHA256, bytes))
     }
 
     /// The same for a file, of which only a little is in memory at a time.
     pub(crate) fn of_file(path: &Path) -> io::Result<Self> {
-        let (mut file, mut hash) = (BufReader::new(types::open_file(path)?), Sha256::new());
+        let mut file = BufReader::new(types::open_file(path)?);
+        let mut hash = Context::new(&SHA256);
         while let bytes @ [_, ..] = file.fill_buf()? {
             hash.update(bytes);
             let length = bytes.len();
             file.consume(length);
         }
-        Ok(Self::finishing(hash))
+        Ok(Self::in_hexadecimal(hash.finish()))
     }
 
     /// `None` unless the text is a digest, and so can name a file.
@@ -46,8 +47,8 @@ impl Digest {
         is_digest.then(|| Self(text.to_owned()))
     }
 
-    fn finishing(hash: Sha256) -> Self {
-        Self(hash.finalize().iter().map(|byte| format!("{byte:02x}")).collect())
+    fn in_hexadecimal(hash: ring::digest::Digest) -> Self {
+        Self(hash.as_ref().iter().map(|byte| format!("{byte:02x}")).collect())
     }
 
     pub(crate) fn as_str(&self) -> &str {
