@@ -54,15 +54,25 @@ pub(super) fn compile(files: &[PackFile], options: &LoadOptions) -> Result<RuleS
     rules::load_files(scripts, options).map_err(|faults| draw_faults(&faults, false))
 }
 
-/// Runs the pack's tests and returns the failures. They use the pack's own timeouts and limits, not the site's.
-pub(super) fn failing_tests(files: &[PackFile]) -> Result<Vec<String>, Vec<String>> {
-    let rules = compile(files, &LoadOptions::default())?;
+/// Runs the tests of a pack that was `loaded` with these `options`, and returns the failures. The tests use the pack's own
+/// timeouts and limits, so the pack is loaded again if the site replaces any.
+pub(super) fn failing_tests(files: &[PackFile], loaded: &RuleSet, options: &LoadOptions) -> Vec<String> {
+    if options.timeouts.is_empty() && options.limits.is_empty() {
+        return failures_under(loaded, files);
+    }
+    match compile(files, &LoadOptions::default()) {
+        Ok(rules) => failures_under(&rules, files),
+        Err(faults) => faults,
+    }
+}
+
+fn failures_under(rules: &RuleSet, files: &[PackFile]) -> Vec<String> {
     let is_test =
         |path: &str| path.strip_prefix(TESTS).is_some_and(|name| !name.contains('/') && name.ends_with(".yaml"));
     let tests = files.iter().filter(|file| is_test(&file.path));
     let result = rules.run_tests(tests.map(|file| (file.path.as_str(), file.text.as_str())));
     let failed = result.cases.into_iter().filter_map(|case| Some((case.file, case.name, case.failure?)));
-    Ok(failed.map(|(file, name, failure)| format!("{file}: {name}: {failure}")).collect())
+    failed.map(|(file, name, failure)| format!("{file}: {name}: {failure}")).collect()
 }
 
 /// Loads and checks the pack in a directory; it may only name actions that this controller has.

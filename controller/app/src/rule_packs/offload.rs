@@ -110,7 +110,7 @@ pub(super) async fn examine(files: &[PackFile], options: &LoadOptions) -> Result
             let why = format!("the pack has {} fault{}", faults.len(), if faults.len() == 1 { "" } else { "s" });
             RejectedPack { why, faults }
         })?;
-        let failing = failing_tests(&files).unwrap_or_else(|faults| faults);
+        let failing = failing_tests(&files, &rules, &options);
         if failing.is_empty() {
             return Ok(rules);
         }

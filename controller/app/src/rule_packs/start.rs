@@ -99,6 +99,7 @@ impl RulePacks {
         };
         let tried = tx.tried_packs().await?;
         drop(tx);
+        let is_dir_active = is_same_pack(settings.dir.as_deref(), kept.as_ref());
         let last = match used.first().map(|hash| last_active(hash, kept, &settings.options)).transpose() {
             Err(error) if settings.replace => {
                 warn!(%error, "the rules that were active last will be replaced");
@@ -125,7 +126,12 @@ impl RulePacks {
         }
         // A restart must not give all hosts what a canary is trying, or has failed with.
         used.extend(tried);
-        let fresh = settings.dir.as_ref().map(|dir| compiled_dir(dir, &settings.options)).transpose();
+        let fresh = match &settings.dir {
+            // Those files are loaded already, and are no new offer.
+            Some(_) if is_dir_active => Ok(None),
+            Some(dir) => compiled_dir(dir, &settings.options).map(Some),
+            None => Ok(None),
+        };
         let (rules, offer) = match (last, fresh) {
             (Some(last), Ok(Some((rules, files)))) if !used.iter().any(|hash| hash == rules.hash()) => {
                 (last, Some(Ok(files)))
@@ -236,6 +242,12 @@ impl RulePacks {
 /// A loaded pack, with its files.
 type Loaded = (RuleSet, Vec<PackFile>);
 
+/// Returns true if a directory has exactly the files of a stored pack.
+fn is_same_pack(dir: Option<&Path>, stored: Option<&StoredPack>) -> bool {
+    let (Some(dir), Some(stored)) = (dir, stored) else { return false };
+    read_pack_dir(dir).is_ok_and(|files| files == stored.files)
+}
+
 /// Loads the last active pack.
 fn last_active(hash: &str, kept: Option<StoredPack>, options: &LoadOptions) -> Result<Loaded, RulePackError> {
     let refused = |faults| RulePackError::LastActive { hash: hash.to_owned(), faults };
@@ -256,7 +268,7 @@ async fn replace_with_dir(
     };
     let refuse = |why| RulePackError::Replacement { dir: dir.display().to_string(), why };
     let rules = Box::pin(proved(rules, Some(dir), exempt_rules)).await?;
-    let failing = failing_tests(&files).unwrap_or_else(|faults| faults);
+    let failing = failing_tests(&files, &rules, &settings.options);
     if !failing.is_empty() {
         return Err(refuse(format!("{} of their own tests fail:\n{}", failing.len(), failing.join("\n"))));
     }
