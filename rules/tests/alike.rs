@@ -1,8 +1,6 @@
 //! Which states a change of a pack touches. The controller does not evaluate the hosts in the others.
 #![allow(clippy::unwrap_used, reason = "helpers are called by tests alone")]
 
-use std::path::Path;
-
 use rules::{Decision, LoadOptions, Prevented, RuleSet, Snapshot, load_files, load_pack};
 
 const PACK: &str = r#"initial("A");
@@ -70,7 +68,7 @@ fn staying(rules: &RuleSet, host: &Snapshot) -> impl PartialEq + std::fmt::Debug
 
 #[test]
 fn hosts_in_untouched_states_stay_as_before() {
-    let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("managed_host");
+    let dir = testbed::workspace().join("rules/managed_host");
     let (old, tests) = (load_pack(&dir).unwrap(), rules::read_tests(&dir).unwrap());
     let hosts = rules::test_snapshots(tests.iter().map(|(file, text)| (file.as_str(), text.as_str()))).unwrap();
     let (mut alike, mut different) = (0, 0);

@@ -6,7 +6,7 @@ use std::path::Path;
 
 use rules::{LoadOptions, load_files, load_pack, read_pack_files};
 
-const CRATE: &str = env!("CARGO_MANIFEST_DIR");
+const CRATE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/..");
 
 #[test]
 fn the_shipped_and_the_released_packs_have_no_circle() {

@@ -11,7 +11,7 @@
 use std::{
     collections::{BTreeMap, BTreeSet},
     fs,
-    path::{Path, PathBuf},
+    path::PathBuf,
 };
 
 use rules::{Graph, GraphState, RuleSet, StateKind, StatePath};
@@ -79,7 +79,7 @@ const WAIT: &str = "wait";
 const END: &str = "[*]";
 
 fn pack() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("managed_host")
+    testbed::workspace().join("rules/managed_host")
 }
 
 fn rules() -> RuleSet {
@@ -87,7 +87,7 @@ fn rules() -> RuleSet {
 }
 
 fn machine() -> Machine {
-    let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/fixtures/fsm/managed_host_fsm.yaml");
+    let file = testbed::workspace().join("tests/fixtures/fsm/managed_host_fsm.yaml");
     serde_yaml::from_str(&fs::read_to_string(file).unwrap()).unwrap()
 }
 

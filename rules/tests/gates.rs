@@ -1,7 +1,7 @@
 //! The table of readiness gates in `gates.yaml`: every combination has exactly one row, and the shipped pack agrees.
 #![allow(clippy::unwrap_used, reason = "helpers are called by tests alone")]
 
-use std::{collections::BTreeMap, path::Path};
+use std::collections::BTreeMap;
 
 use rules::{Decision, DpuHealth, Expectation, HostHealth, Snapshot};
 use serde::Deserialize;
@@ -136,7 +136,7 @@ fn every_combination_has_exactly_one_row() {
 
 #[test]
 fn the_pack_decides_as_the_table_says() {
-    let pack = Path::new(env!("CARGO_MANIFEST_DIR")).join("managed_host");
+    let pack = testbed::workspace().join("rules/managed_host");
     let rules = rules::load_pack(&pack).map_err(|faults| faults.to_string()).unwrap();
     let table = table();
     // Building a snapshot takes far longer than deciding, so combinations that differ only in reports share one.

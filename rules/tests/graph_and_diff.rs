@@ -1,8 +1,6 @@
 //! The graph of a pack, and the differences between two packs in words.
 #![allow(clippy::unwrap_used, reason = "helpers are called by tests alone")]
 
-use std::path::Path;
-
 use rules::{LoadOptions, RuleSet, load_files};
 
 const PACK: &str = r#"
@@ -86,7 +84,7 @@ fn what_changed_between_two_packs_is_said_in_words() {
 
 /// The differences after a replacement in the shipped pack.
 fn changes_of_shipped(old: &str, new: &str) -> Vec<String> {
-    let shipped = rules::load_pack(&Path::new(env!("CARGO_MANIFEST_DIR")).join("managed_host")).unwrap();
+    let shipped = rules::load_pack(&testbed::workspace().join("rules/managed_host")).unwrap();
     let files = shipped.sources().iter().map(|(name, text)| (name.to_string(), text.replacen(old, new, 1)));
     let changed = load_files(files, &LoadOptions::default()).map_err(|faults| faults.to_string()).unwrap();
     rules::diff(&shipped, &changed).iter().map(ToString::to_string).collect()

@@ -5,5 +5,5 @@
 fn a_source_file_imports_nothing_above_or_beside_its_layer() {
     let layers: [&[testbed::Room<'_>]; 4] =
         [&[("ir", &[])], &[("lang", &[]), ("eval", &[])], &[("suite", &[])], &[("prove", &[])]];
-    testbed::check_floors(env!("CARGO_MANIFEST_DIR"), &layers);
+    testbed::check_floors(concat!(env!("CARGO_MANIFEST_DIR"), "/.."), &layers);
 }

@@ -1,14 +1,14 @@
 //! The examples of the rule language in the manual work as they stand there.
 #![allow(clippy::unwrap_used, clippy::panic, reason = "helpers of one test program")]
 
-use std::{fs, path::Path};
+use std::fs;
 
 use rules::{Verdict, fact_dictionary, load_pack};
 
 use crate::proofs::shipped::{Files, files, impact, load};
 
 fn manual() -> String {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
+    let root = testbed::workspace();
     ["docs/rule-language.md", "docs/rule-tests.md"].map(|page| fs::read_to_string(root.join(page)).unwrap()).concat()
 }
 
@@ -20,7 +20,7 @@ fn blocks(text: &str, language: &str) -> Vec<String> {
 
 /// Returns the rhai examples of the READMEs and of all pages, each once, with a name for its file.
 fn rhai_examples() -> Files {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
+    let root = testbed::workspace();
     let mut pages = vec![root.join("README.md"), root.join("rules/README.md")];
     for folder in ["docs", "docs/reference"] {
         pages.extend(fs::read_dir(root.join(folder)).unwrap().map(|entry| entry.unwrap().path()));
@@ -41,7 +41,7 @@ fn rhai_examples() -> Files {
 }
 
 fn pack() -> rules::RuleSet {
-    load_pack(&Path::new(env!("CARGO_MANIFEST_DIR")).join("managed_host")).unwrap_or_else(|faults| panic!("{faults}"))
+    load_pack(&testbed::workspace().join("rules/managed_host")).unwrap_or_else(|faults| panic!("{faults}"))
 }
 
 fn shipped_with(examples: &[(String, String)]) -> rules::RuleSet {

@@ -2,10 +2,10 @@
 #![allow(clippy::panic, reason = "helpers of one test program")]
 #![allow(clippy::unwrap_used, reason = "helpers are called by tests alone")]
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 fn pack() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("managed_host")
+    testbed::workspace().join("rules/managed_host")
 }
 
 fn rules() -> rules::RuleSet {

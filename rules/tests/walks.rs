@@ -58,7 +58,7 @@ struct WalkStep {
 }
 
 fn pack() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("managed_host")
+    testbed::workspace().join("rules/managed_host")
 }
 
 fn rules() -> RuleSet {
@@ -66,7 +66,7 @@ fn rules() -> RuleSet {
 }
 
 fn walks() -> Vec<(String, Walk)> {
-    let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/walks");
+    let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("walks");
     let files = fs::read_dir(directory).unwrap().map(|entry| entry.unwrap().path());
     let mut files: Vec<PathBuf> = files.filter(|path| path.extension().is_some_and(|ext| ext == "yaml")).collect();
     files.sort();

@@ -1,10 +1,5 @@
 //! What an installer and those who keep a site see of the real programs: enrolment, logs and traces.
 
-mod api_clients;
-mod dpu_installation;
-mod first_minute;
-mod released_program;
-
 use std::fs;
 
 use anyhow::{Context as _, Result, ensure};

@@ -71,7 +71,7 @@ async fn two_tenants_in_turn() -> Result<()> {
             site.reaches(&host, "Ready", 2.0 * SECS).await?;
             site.dpus_ready(&host, SECS).await?;
             assert_eq!(client.ask("GET /latest/user-data").await, "");
-            let logs = site.controller.log() + &site.agent(host.primary()?)?.log();
+            let logs = [site.controller.log(), site.agent(host.primary()?)?.log()].concat();
             ensure!(!logs.contains(secret), "a log has the tenant's data");
         }
         Ok(())

@@ -7,7 +7,7 @@ use rules::{Impact, LoadOptions, RuleSet};
 pub(crate) type Files = Vec<(String, String)>;
 
 pub(crate) fn directory() -> &'static Path {
-    Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/managed_host"))
+    Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/../managed_host"))
 }
 
 pub(crate) fn files() -> Files {

@@ -4,6 +4,7 @@
 
 mod imports;
 mod state_names;
+mod unreached_tests;
 
 use std::{
     fs,
