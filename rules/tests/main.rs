@@ -28,3 +28,7 @@ mod unknown;
 mod views;
 mod walks;
 mod windows;
+
+/// These tests spend much of their time allocating.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;

@@ -23,3 +23,7 @@ mod site_operators;
 mod site_rollout;
 mod site_rules;
 mod soak;
+
+/// These tests spend much of their time allocating.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;

@@ -26,3 +26,7 @@ mod stories;
 mod tenants;
 mod transport;
 mod updating;
+
+/// These tests spend much of their time allocating.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;

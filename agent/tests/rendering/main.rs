@@ -16,3 +16,7 @@ mod public_addresses;
 mod responses;
 mod vpc_dns;
 mod ways;
+
+/// These tests spend much of their time allocating.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;

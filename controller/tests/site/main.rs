@@ -44,3 +44,7 @@ mod standby;
 mod store;
 mod tenants;
 mod ui;
+
+/// These tests spend much of their time allocating.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;

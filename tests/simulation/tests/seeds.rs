@@ -2,6 +2,10 @@
 
 use simulation::Plan;
 
+/// These tests spend much of their time allocating.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
 fn breaks_nothing(plan: &Plan) {
     let outcome = plan.simulate();
     let shortened = || {

@@ -5,6 +5,10 @@ use std::fs;
 use anyhow::Result;
 use simulation::{Course, YearOutcome, YearPlan};
 
+/// These tests spend much of their time allocating.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
 /// The classifications of the shipped alert `Leak`.
 const WITHHOLDING: &str = r#"["Hardware", "Leak", "PreventAllocations"]"#;
 
