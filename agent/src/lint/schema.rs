@@ -5,6 +5,8 @@
 //! line, so lines refer to earlier ones only; the last line is the root. The name `{}` stands for any name that the
 //! user chooses.
 
+use std::cell::OnceCell;
+
 use super::{Node, error::Fault, kinds};
 
 const SCHEMA: &str = include_str!("schema.txt");
@@ -30,7 +32,8 @@ fn releases(first: u32, last: u32) -> Releases {
 
 /// The schema, in lines that refer to each other.
 struct Schema {
-    nodes: Vec<SchemaNode>,
+    /// A configuration needs few of the lines, so each is parsed when it is first used.
+    nodes: Vec<(&'static str, OnceCell<SchemaNode>)>,
 }
 
 struct SchemaNode {
@@ -47,25 +50,30 @@ struct Child {
 
 impl Schema {
     fn load() -> Self {
-        let nodes = SCHEMA.lines().map(|line| {
-            let mut parts = line.split('\t');
-            let kind = parts.next().unwrap_or_default();
-            let children = parts.filter_map(|part| {
-                let mut fields = part.split(':');
-                let (name, node) = (fields.next()?, fields.next()?.parse().ok()?);
-                let releases = match fields.next().and_then(|range| range.split_once('-')) {
-                    Some((first, last)) => releases(first.parse().ok()?, last.parse().ok()?),
-                    None => releases(0, NEWEST),
-                };
-                Some(Child { name, node, releases })
-            });
-            SchemaNode { kind, children: children.collect() }
-        });
-        Self { nodes: nodes.collect() }
+        Self { nodes: SCHEMA.lines().map(|line| (line, OnceCell::new())).collect() }
     }
 
     fn node(&self, index: usize) -> Option<&SchemaNode> {
-        self.nodes.get(index)
+        let (line, node) = self.nodes.get(index)?;
+        Some(node.get_or_init(|| SchemaNode::parse(line)))
+    }
+}
+
+impl SchemaNode {
+    fn parse(line: &'static str) -> Self {
+        let mut parts = line.split('\t');
+        let kind = parts.next().unwrap_or_default();
+        let children = parts.filter_map(|part| {
+            let mut fields = part.split(':');
+            let name = fields.next()?;
+            let node = fields.next()?.parse().ok()?;
+            let releases = match fields.next().and_then(|range| range.split_once('-')) {
+                Some((first, last)) => releases(first.parse().ok()?, last.parse().ok()?),
+                None => releases(0, NEWEST),
+            };
+            Some(Child { name, node, releases })
+        });
+        Self { kind, children: children.collect() }
     }
 }
 
