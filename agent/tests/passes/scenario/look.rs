@@ -1,10 +1,10 @@
 //! Compares what is seen after a pass with what a scenario says.
 
-use std::fmt::Debug;
+use std::{fmt::Debug, sync::Mutex};
 
 use agent::{
     Pass, Settings,
-    render::{self, Dhcp, NetworkConfig, Templates},
+    render::{self, Dhcp, Environment, NetworkConfig, Templates},
 };
 use proto::forge::ManagedHostNetworkConfigResponse;
 use serde_json::Value;
@@ -189,9 +189,23 @@ impl Inspection<'_> {
             let build = || scenario.nv.build.strip_prefix("HBN ")?.parse().ok();
             environment.hbn_version = tag.or_else(build);
         }
-        let config = NetworkConfig::try_from(answer).ok()?;
-        render::files(&config, &environment, &Templates::embedded().unwrap()).ok()
+        render_once(answer, environment)
     }
+}
+
+/// Renders the files for an answer. The scenarios expect the same few after nearly every pass, so they are kept.
+fn render_once(answer: &ManagedHostNetworkConfigResponse, environment: Environment) -> Option<render::RenderedFiles> {
+    type Input = (ManagedHostNetworkConfigResponse, Environment);
+    static RENDERED: Mutex<Vec<(Input, Option<render::RenderedFiles>)>> = Mutex::new(Vec::new());
+
+    let input = (answer.clone(), environment);
+    if let Some((_, files)) = RENDERED.lock().unwrap().iter().find(|(known, _)| *known == input) {
+        return files.clone();
+    }
+    let config = NetworkConfig::try_from(answer).ok()?;
+    let files = render::files(&config, &input.1, &Templates::embedded().unwrap()).ok();
+    RENDERED.lock().unwrap().push((input, files.clone()));
+    files
 }
 
 /// `V1` for `V1-T1`.
