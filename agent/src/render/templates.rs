@@ -275,9 +275,10 @@ const MAX_DEPTH: usize = 8;
 fn long_tag(text: &str) -> Option<usize> {
     let mut rest = text;
     let mut before = 0;
-    while let Some((start, end)) = ["{{", "{%"].into_iter().filter_map(|open| Some((rest.find(open)?, open))).min() {
+    // A search for each opening by itself would read the whole rest for every tag, if one of the two does not occur.
+    while let Some(start) = rest.as_bytes().windows(2).position(|pair| pair == b"{{" || pair == b"{%") {
         let tag = rest.get(start..)?;
-        let close = if end == "{{" { "}}" } else { "%}" };
+        let close = if tag.starts_with("{{") { "}}" } else { "%}" };
         let length = tag.find(close).map_or(tag.len(), |length| length + 2);
         before += rest.get(..start)?.matches('\n').count();
         if length > MAX_TAG {
