@@ -10,6 +10,7 @@ state("Assigned/WaitingForNetworkSegmentToBeReady")
     .sla(minutes(30))
     .go("WaitingForCleanup/Init")
         .when(|h| h.host.cleaning_due && h.host.use_admin_network && !h.instance.deletion_requested)
+    .site_steps("before_hand_over").unless(|h| h.instance.deletion_requested)
     .steps("prepare_segments").unless(|h| h.instance.deletion_requested)
     .pass("segments_ready").unless(|h| h.instance.deletion_requested)
     .wait("Attaching the host to its tenant's InfiniBand")
@@ -82,9 +83,10 @@ state("Assigned/WaitingForRebootToReady")
 
 // A pending network update comes before deletion: its old resources have to be released first.
 //
-// The time limit is for the operating system's call home. `no_sla_while` suspends it once nobody waits for that.
+// The time limit is for the operating system's call home. `no_sla_while` suspends it once nobody waits for that,
+// unless a request of the tenant is held up.
 state("Assigned/Ready")
-    .sla(|h| timeout("failure_retry_time"))
+    .sla(|h| if request_is_late(h) { timeout("tenant_request_wait") } else { timeout("failure_retry_time") })
     // The DPUs of a host that is off cannot acknowledge an update, so it waits for the host's start.
     .go("Assigned/Ready")
         .when(|h| h.instance.network_update_pending && h.instance.deletion_requested && is_turned_off(h))
@@ -99,6 +101,7 @@ state("Assigned/Ready")
     // The tenant's system still runs, so the host stays locked. The next state checks its settings.
     .go("Assigned/WaitingForRebootToReady")
         .when(|h| h.site.boot_service && h.instance.custom_ipxe_requested && !reprovisioning_approved(h))
+    .site_steps("before_tenant_update").unless(|h| h.instance.custom_ipxe_requested)
     .steps("update_slot").unless(|h| h.instance.custom_ipxe_requested)
     .go("Assigned/HostPlatformConfiguration/UnlockHost/DisableLockdown")
         .when(|h| h.instance.custom_ipxe_requested || reprovisioning_approved(h))
@@ -110,6 +113,7 @@ state("Assigned/Ready")
         .when(|h| h.instance.install_failed)
     .steps("installation").when(|h| h.instance.installing)
     .wait("Waiting for the tenant's operating system to call home").unless(|h| h.instance.phone_home_seen)
+    .site_steps("while_rented")
     .wait("The tenant owns the host");
 
 // A live update keeps the old resources until every DPU has acknowledged the new ones. It restarts nothing, and
@@ -160,6 +164,7 @@ state("Assigned/Failed")
     .wait("What failed cannot be tried again alone").when(|h| h.requests.retry)
         .does("db.clear_request", #{ kind: "retry" })
     .steps("lock_after_failure")
+    .site_steps("on_failure")
     .wait("An operator is needed: a retry lets the release go on").when(|h| h.instance.deletion_requested)
     .wait("An operator is needed: a restart of the DPU reprovisioning, or a release of the instance and a retry");
 

@@ -1,5 +1,7 @@
 // Automatic updates: a free host whose firmware is behind the catalogue requests its own update.
 
+pins_firmware(|h| firmware_is_pinned(h));
+
 // A request that still waits for its slot is taken back when the window closes or a failure stops its version.
 steps("automatic_updates")
     .wait("The automatic update of the host is put off")
@@ -30,6 +32,11 @@ fn may_restart_for_proof(h) {
         && h.bmc.last_power_request != "off"
         && !h.aggregate_health.has_class("Leak")
         && !h.aggregate_health.has_class("StopRebootForAutomaticRecoveryFromStateMachine")
+}
+
+// The hosts that get no automatic update, and whose tenants are offered none. An operator can still request one.
+fn firmware_is_pinned(h) {
+    false
 }
 
 // A window may span midnight.

@@ -41,7 +41,7 @@ fn a_tenant_sees_the_first_line_that_holds() {
     let rules = load(PACK);
     let mut host = host();
     host.instance.phone_home_seen = true;
-    assert_eq!(rules.tenant_sees(&host), (TenantState::Invalid, ""));
+    assert_eq!(rules.tenant_sees(&host), (TenantState::Provisioning, ""));
     host.instance.present = true;
     assert_eq!(rules.tenant_sees(&host), (TenantState::Ready, ""));
     host.instance.phone_home_seen = false;

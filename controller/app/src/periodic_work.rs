@@ -40,6 +40,7 @@ impl Sign {
             | ("bmc", "vendor") => Self::Selection,
             ("credentials", _) if value != "due" => Self::Selection,
             ("requests", _) | ("host", "cleaning_due" | "quarantined") if value == "false" => Self::Selection,
+            ("counter", name) if name.starts_with(rules::STEP_RECORDS) => Self::Selection,
             ("sensors", _) if value == "[]" => Self::Selection,
             _ if value == "no such alert" => Self::Selection,
             _ => Self::Urgency,

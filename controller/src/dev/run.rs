@@ -68,7 +68,7 @@ pub async fn run(options: Options, listen: Option<SocketAddr>, rules: Option<Pat
     let for_others = if options.external_fabric { Duration::ZERO } else { SETTLING };
     let for_tenant = if rules.is_some() || options.external_fabric { for_others } else { SETTLING_OF_TENANT };
     let pack = match &rules {
-        Some(directory) => app::read_pack_dir(directory)?,
+        Some(directory) => app::rule_packs::with_shipped_layer(app::read_pack_dir(directory)?)?,
         None => app::ShippedPack::current().files(),
     };
     let config = files::write_site(directory, &machines, &free_state(&pack), options.external_fabric)?;

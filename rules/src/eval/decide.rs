@@ -17,12 +17,14 @@ use crate::{
     eval::{
         RuleSet,
         env::Env,
+        evaluate::Unobserved,
         prepared::{ArmOutcome, PreparedArm},
     },
     ir::{
         answer::GuardError,
-        decision::{Action, Decision, Fault, FaultKind},
+        decision::{Action, Argument, Decision, Fault, FaultKind},
         guard::Selection,
+        operand::Operand,
         pack::{Arm, DeclaredState},
         snapshot::{Dpu, Snapshot},
         trace::{ArmResult, Decided, Trace, TraceStep},
@@ -161,7 +163,7 @@ fn without_answer(error: GuardError) -> ArmResult {
     if error.is_unknown() { ArmResult::Unknown } else { ArmResult::Failed }
 }
 
-/// The arm's actions with their DPUs.
+/// The arm's actions with their DPUs, and with the arguments that depend on the host.
 #[inline]
 fn actions(arm: &Arm, env: &Env<'_>, dpu: Option<&Dpu>) -> Result<Vec<Action>, GuardError> {
     if arm.actions.is_empty() { Ok(Vec::new()) } else { filled_in(arm, env, dpu) }
@@ -180,7 +182,20 @@ fn filled_in(arm: &Arm, env: &Env<'_>, dpu: Option<&Dpu>) -> Result<Vec<Action>,
             }
         }
     }
-    Ok(arm.actions.iter().map(|action| Action { dpus: dpus.clone(), ..action.clone() }).collect())
+    let mut actions: Vec<Action> =
+        arm.actions.iter().map(|action| Action { dpus: dpus.clone(), ..action.clone() }).collect();
+    for argument in &arm.computed {
+        let value = match argument.expr.eval(env, &mut Unobserved)? {
+            Operand::Bool(value) => Argument::Bool(value),
+            Operand::Int(value) => Argument::Int(value),
+            Operand::Texts(texts) => Argument::Texts(texts.iter().map(|text| text.as_str().into()).collect()),
+            text => Argument::Text(text.shown().into()),
+        };
+        if let Some(action) = actions.get_mut(argument.action) {
+            action.args.insert(argument.name.clone(), value);
+        }
+    }
+    Ok(actions)
 }
 
 fn unknown_state(path: &crate::ir::state_path::StatePath) -> Decision {

@@ -55,14 +55,19 @@ impl RuleSet {
         explanation
     }
 
-    /// The current time limit of the host's state in seconds, if there is one.
+    /// The current time limit of the host's state in seconds, if there is one. While a site's step runs, it is the
+    /// step's, counted from when the host entered the state.
     #[must_use]
     pub fn sla(&self, snapshot: &Snapshot) -> Option<i64> {
+        if let Some(limit) = self.step_limit(snapshot) {
+            return Some(limit);
+        }
         let env = self.env(snapshot);
         if self.no_sla_while.as_ref().is_some_and(|guard| guard.holds(&env) == Ok(true)) {
             return None;
         }
-        self.state(&snapshot.state.path)?.sla.as_ref()?.value(&env).ok()
+        let limit = self.state(&snapshot.state.path)?.sla.as_ref()?.value(&env).ok()?;
+        Some(limit.saturating_add(self.time_in_steps(snapshot)))
     }
 
     /// A health report that the pack declares, of the host or, by its position, of one DPU; merged.

@@ -4,6 +4,7 @@
 use crate::{
     eval::{RuleSet, env::Env, evidence::seen, health::Content},
     ir::{
+        decision::Decision,
         diagnostic::Place,
         expr::ReportRef,
         snapshot::{HealthAlert, Snapshot},
@@ -14,9 +15,15 @@ use crate::{
 
 impl RuleSet {
     /// The status that the tenant sees of the instance on the host, with details if the status alone is not enough.
+    /// If no line holds, the status follows from whether the tenant has had the host.
     #[must_use]
     pub fn tenant_sees(&self, snapshot: &Snapshot) -> (TenantState, &str) {
-        self.tenant_line(snapshot).map_or((TenantState::Invalid, ""), |view| (view.state, &view.detail))
+        match self.tenant_line(snapshot) {
+            Some(view) => (view.state, &view.detail),
+            None if !self.can_have_tenant(&snapshot.state.path) => (TenantState::Invalid, ""),
+            None if snapshot.tenancy.in_use => (TenantState::Configuring, ""),
+            None => (TenantState::Provisioning, ""),
+        }
     }
 
     /// The place of the `tenant_sees` line that applies.
@@ -73,6 +80,30 @@ impl RuleSet {
         let env = self.env(snapshot);
         let answers: Vec<_> = self.views.infiniband_members.iter().map(|guard| guard.holds(&env).ok()).collect();
         if answers.contains(&Some(true)) { Some(true) } else { answers.into_iter().min().flatten() }
+    }
+
+    /// True if a `pins_firmware` line keeps automatic updates from the host. One that cannot be evaluated does.
+    #[must_use]
+    pub fn pins_firmware(&self, snapshot: &Snapshot) -> bool {
+        let env = self.env(snapshot);
+        self.views.pins.iter().any(|guard| guard.holds(&env) != Ok(false))
+    }
+
+    /// True if the controller would offer the host to `instance.tenant`, as far as the rules decide that.
+    pub(crate) fn offers(&self, host: &Snapshot) -> bool {
+        !host.host.cleaning_due
+            && self.prevented_by(Prevented::Allocation, &without_tenant(host)).is_none()
+            && self.takes_instance(host)
+    }
+
+    /// The controller's test of a free host: the rules leave it where it is, and would move it for an instance.
+    pub(crate) fn takes_instance(&self, host: &Snapshot) -> bool {
+        !host.instance.present
+            && !host.instance.deletion_requested
+            && !self.is_dpu_state(&host.state.path)
+            && !self.purposes.keeps_tenants_off(host.state.path.as_str())
+            && matches!(self.decision(&without_tenant(host)), Decision::Wait(_))
+            && matches!(self.decision(&with_instance(host)), Decision::Go(_))
     }
 
     /// Whether the pack has an `infiniband_member` line.
@@ -137,4 +168,18 @@ impl RuleSet {
             Some((alert, class))
         })
     }
+}
+
+/// Returns a free host as it is before `instance.tenant` asks for it.
+fn without_tenant(host: &Snapshot) -> Snapshot {
+    let mut free = host.clone();
+    free.instance.tenant.clear();
+    free
+}
+
+/// Returns a free host as it is once `instance.tenant` has got it.
+pub(crate) fn with_instance(host: &Snapshot) -> Snapshot {
+    let mut allocated = host.clone();
+    allocated.instance.present = true;
+    allocated
 }

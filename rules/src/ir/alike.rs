@@ -42,14 +42,14 @@ impl Pack {
 
     fn shared_by_all_states(&self) -> impl PartialEq {
         let Self { reports, no_sla_while, views, purposes, probes, classifications, .. } = self;
-        let Views { tenant, boots, consoles, infiniband_members, scout, prevents, judged_by } = views;
+        let Views { tenant, boots, consoles, infiniband_members, pins, scout, prevents, judged_by } = views;
         (
             reports,
             no_sla_while,
             tenant,
             boots,
             consoles,
-            infiniband_members,
+            (infiniband_members, pins),
             scout,
             prevents,
             judged_by,
@@ -71,6 +71,7 @@ impl Pack {
                 select,
                 split,
                 actions,
+                computed,
                 counts,
                 resets,
                 notes,
@@ -78,6 +79,7 @@ impl Pack {
                 clears_failure,
                 may_interrupt,
                 may_retire,
+                step,
             } = arm;
             let (to, gate, reason) = match verb {
                 Verb::Go(to) | Verb::HostGo(to) => (path(*to), None, None),
@@ -87,8 +89,8 @@ impl Pack {
             };
             let gate = gate.map(|(Gate { name, place: _, guard, reason }, or_fail)| (name, guard, reason, or_fail));
             let split = split.as_ref().map(|(guard, others)| (guard, others.and_then(path)));
-            let effects = (actions, counts, resets, notes, cause, clears_failure, may_interrupt, may_retire);
-            (std::mem::discriminant(verb), to, gate, reason, conditions, select, split, effects)
+            let effects = (actions, computed, counts, resets, notes, cause, clears_failure, may_interrupt, may_retire);
+            (std::mem::discriminant(verb), to, gate, reason, conditions, select, split, effects, step)
         })
     }
 }

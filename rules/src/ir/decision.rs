@@ -20,6 +20,18 @@ pub enum Decision {
     Delete(Delete),
 }
 
+impl Decision {
+    /// Returns the actions on the host, without those on its DPUs.
+    pub(crate) fn own_actions(&self) -> &[Action] {
+        match self {
+            Self::Go(go) => &go.actions,
+            Self::Wait(wait) => &wait.actions,
+            Self::Delete(delete) => &delete.actions,
+            Self::Error(_) => &[],
+        }
+    }
+}
+
 /// A move to another state, or of some DPUs to other states of their own.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Go {

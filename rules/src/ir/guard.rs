@@ -41,6 +41,12 @@ impl PartialEq for Guard {
 }
 
 impl Guard {
+    /// Returns a guard that no author has written as it is, so that a constant value is no mistake.
+    pub(crate) fn made(place: &Place, text: String, expr: Expr) -> Self {
+        let reads = ReadSet::of(&expr);
+        Self { place: place.clone(), text: text.into(), of_dpu: false, expr: Arc::new(expr), reads, lintable: false }
+    }
+
     /// The guard's expression, negated for `unless`.
     pub(crate) fn condition(&self, polarity: Polarity) -> Expr {
         match polarity {

@@ -37,6 +37,14 @@ pub(crate) struct Part {
     pub(crate) or_alert: Option<HealthAlert>,
 }
 
+impl Part {
+    /// Returns a part that the report has while a guard holds.
+    pub(crate) fn raising(source: Source, when: Guard) -> Self {
+        let when = Some(when);
+        Self { source, instead: false, only: None, except: Vec::new(), when, unclassified: None, or_alert: None }
+    }
+}
+
 /// Where a part comes from.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) enum Source {

@@ -16,6 +16,7 @@ use crate::ir::{
     purposes::Purposes,
     read_set::ReadSet,
     signature::{Impact, Signature},
+    site::{OfStep, SHIPPED_DIR, SiteParts, is_layered},
     snapshot::{Area as _, Requests},
     state_path::StatePath,
     view::Views,
@@ -45,6 +46,7 @@ pub struct Pack {
     pub(crate) impacts: BTreeMap<Arc<str>, Impact>,
     pub(crate) timeouts: BTreeMap<Arc<str>, i64>,
     pub(crate) limits: BTreeMap<Arc<str>, i64>,
+    pub(crate) site: SiteParts,
 }
 
 /// The kind of a state.
@@ -96,6 +98,8 @@ pub(crate) struct Arm {
     pub(crate) select: Option<(Guard, Selection)>,
     pub(crate) split: Option<(Guard, Option<usize>)>,
     pub(crate) actions: Vec<Action>,
+    /// The arguments of its actions that depend on the host.
+    pub(crate) computed: Vec<ComputedArgument>,
     pub(crate) counts: Vec<Arc<str>>,
     pub(crate) resets: Vec<Arc<str>>,
     pub(crate) notes: Vec<(Arc<str>, String)>,
@@ -105,6 +109,25 @@ pub(crate) struct Arm {
     pub(crate) may_interrupt: Option<Arc<str>>,
     /// Why the arm may decommission or delete free hosts unasked, if the pack declares that.
     pub(crate) may_retire: Option<Arc<str>>,
+    /// The site's step that the arm was made from.
+    pub(crate) step: Option<OfStep>,
+}
+
+/// An argument that is read from the facts of a host. Its expression has a value for every host.
+#[derive(Debug, Clone, PartialEq)]
+pub(crate) struct ComputedArgument {
+    /// The position of its action in the arm.
+    pub(crate) action: usize,
+    pub(crate) name: Arc<str>,
+    pub(crate) expr: Expr,
+}
+
+impl ComputedArgument {
+    /// Returns its name, with the facts that it reads.
+    pub(crate) fn describe(&self) -> String {
+        let facts: Vec<&str> = ReadSet::of(&self.expr).facts.iter().map(|fact| fact.id.name()).collect();
+        format!("{} from {}", self.name, facts.join(" and "))
+    }
 }
 
 /// What an arm does.
@@ -138,6 +161,8 @@ pub(crate) struct Gate {
 pub(crate) struct Retained {
     pub(crate) name: Arc<str>,
     pub(crate) within: Vec<Arc<str>>,
+    /// If there are any, it survives every move to other states than these.
+    pub(crate) until: Vec<Arc<str>>,
     /// It survives every move. Only a counter can.
     pub(crate) for_good: bool,
 }
@@ -145,7 +170,8 @@ pub(crate) struct Retained {
 impl Retained {
     /// True if the value survives a move to this state.
     pub(crate) fn is_kept_in(&self, state: &StatePath) -> bool {
-        self.for_good || self.within.iter().any(|prefix| state.is_within(prefix))
+        let is_among = |prefixes: &[Arc<str>]| prefixes.iter().any(|prefix| state.is_within(prefix));
+        self.for_good || is_among(&self.within) || (!self.until.is_empty() && !is_among(&self.until))
     }
 }
 
@@ -211,6 +237,12 @@ impl Pack {
     #[must_use]
     pub fn state_kind(&self, path: &StatePath) -> Option<StateKind> {
         self.state(path).map(|state| state.kind)
+    }
+
+    /// False for a state in which no instance should be: one that the pack lacks, has given up, or keeps tenants off.
+    pub(crate) fn can_have_tenant(&self, path: &StatePath) -> bool {
+        self.state_kind(path).is_some_and(|kind| kind != StateKind::Deprecated)
+            && !self.purposes.keeps_tenants_off(path.as_str())
     }
 
     /// A state's time limit in seconds, if it has one that is the same for all hosts.
@@ -294,6 +326,29 @@ impl Pack {
         self.counters.iter().any(|counter| *counter.name == *name)
     }
 
+    /// True if the pack consists of a site's files and the shipped pack that they extend.
+    #[must_use]
+    pub fn is_layered(&self) -> bool {
+        is_layered(&self.sources)
+    }
+
+    /// True if a site's directory has this place. In a whole pack, that is never so.
+    pub(crate) fn is_of_site(&self, place: &Place) -> bool {
+        !place.file.starts_with(SHIPPED_DIR) && self.is_layered()
+    }
+
+    /// Returns the time limit in seconds that the pack declares for a work order of the site.
+    #[must_use]
+    pub fn order_limit(&self, action: &str) -> Option<i64> {
+        self.site.order_limits.get(action).copied()
+    }
+
+    /// True if a site has added steps to the pack.
+    #[must_use]
+    pub fn has_site_steps(&self) -> bool {
+        !self.site.steps.is_empty()
+    }
+
     /// How many states, arms and gates there are.
     #[must_use]
     pub fn size(&self) -> (usize, usize, usize) {
@@ -322,12 +377,39 @@ impl Pack {
         self.limits.iter().map(|(name, limit)| (&**name, *limit))
     }
 
+    /// Returns the path of the state with this number.
+    pub(crate) fn path_of(&self, state: usize) -> &str {
+        self.states.get(state).map_or("", |state| state.path.as_str())
+    }
+
     pub(crate) fn state(&self, path: &StatePath) -> Option<&DeclaredState> {
         self.by_path.get(path.as_str()).and_then(|state| self.states.get(*state))
     }
 }
 
 impl Arm {
+    /// Returns an arm without conditions and effects.
+    pub(crate) fn new(place: Place, verb: Verb) -> Self {
+        Self {
+            place,
+            rule: None,
+            verb,
+            conditions: Vec::new(),
+            select: None,
+            split: None,
+            actions: Vec::new(),
+            computed: Vec::new(),
+            counts: Vec::new(),
+            resets: Vec::new(),
+            notes: Vec::new(),
+            cause: None,
+            clears_failure: false,
+            may_interrupt: None,
+            may_retire: None,
+            step: None,
+        }
+    }
+
     /// Whether it applies to every host that reaches it.
     pub(crate) fn is_unconditional(&self) -> bool {
         self.conditions.is_empty() && self.select.is_none() && !matches!(self.verb, Verb::Pass { .. })
@@ -337,16 +419,20 @@ impl Arm {
         !self.counts.is_empty() || !self.resets.is_empty()
     }
 
-    /// The arm's verb, as it is written in a rule.
+    /// The arm's verb as it is written in a rule, and the site's step that it belongs to.
     pub(crate) fn describe(&self, rules: &Pack) -> String {
         let state = |state: &usize| rules.states.get(*state).map_or("", |state| state.path.as_str());
-        match &self.verb {
+        let verb = match &self.verb {
             Verb::Go(to) => format!("go {}", state(to)),
             Verb::HostGo(to) => format!("host_go {}", state(to)),
             Verb::Pass { gate, .. } => format!("pass {}", rules.gates.get(*gate).map_or("", |gate| &gate.name)),
             Verb::Wait(_) => "wait".to_owned(),
             Verb::Fail(_) => "fail".to_owned(),
             Verb::Delete => "delete".to_owned(),
+        };
+        match &self.step {
+            Some(step) => format!("{verb} (step {})", step.name),
+            None => verb,
         }
     }
 }

@@ -211,6 +211,8 @@ pub(crate) struct Views {
     pub(crate) consoles: Vec<(ConsoleUse, Guard)>,
     /// Any line whose guard holds makes a host a member.
     pub(crate) infiniband_members: Vec<Guard>,
+    /// Any line whose guard holds keeps automatic updates from a host.
+    pub(crate) pins: Vec<Guard>,
     pub(crate) prevents: Vec<(Prevented, Arc<str>)>,
     /// Number of the report whose alerts count for `prevents`.
     pub(crate) judged_by: Option<usize>,

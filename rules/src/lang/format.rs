@@ -5,7 +5,7 @@
 //! that opened them, and a line that begins with an operator four deeper than the line it continues.
 
 /// Verbs that modify the one before them.
-const MODIFIERS: [&str; 19] = [
+const MODIFIERS: [&str; 20] = [
     "when",
     "unless",
     "does",
@@ -23,11 +23,14 @@ const MODIFIERS: [&str; 19] = [
     "may_interrupt",
     "may_retire",
     "or_fail",
+    "offers",
     "unclassified_when",
     "or_alert",
 ];
 /// Further modifiers, in reports only.
 const OF_REPORTS: [&str; 2] = ["only", "except"];
+/// The declarations whose verbs are all indented alike.
+const WITHOUT_ARMS: [&str; 4] = ["never(", "site_step(", "place(", "alert("];
 
 const STEP: usize = 4;
 
@@ -56,7 +59,7 @@ pub fn format(text: &str) -> String {
         }
         if !state.unfinished {
             state.report = line.starts_with("report(") || line.starts_with("dpu_report(");
-            state.invariant = line.starts_with("never(");
+            state.is_flat = WITHOUT_ARMS.iter().any(|verb| line.starts_with(verb));
         }
         let indent = state.indent(line);
         out.extend(std::iter::repeat_n(' ', indent));
@@ -83,8 +86,8 @@ struct Layout {
     within: Within,
     /// Whether the statement declares a report.
     report: bool,
-    /// Whether it declares an invariant, which has no arms.
-    invariant: bool,
+    /// Whether it declares something that has no arms.
+    is_flat: bool,
     /// Whether the statement continues after the line.
     unfinished: bool,
 }
@@ -113,7 +116,7 @@ impl Layout {
         if let Some(verb) = line.strip_prefix('.') {
             let name = verb.split(|c: char| !c.is_alphanumeric() && c != '_').next().unwrap_or_default();
             let modifier = MODIFIERS.contains(&name) || (self.report && OF_REPORTS.contains(&name));
-            return inside + if modifier && !self.invariant { 2 * STEP } else { STEP };
+            return inside + if modifier && !self.is_flat { 2 * STEP } else { STEP };
         }
         if ["&&", "||", "+ ", "- ", "* ", "/ ", "% ", "== ", "!= ", "< ", "> "].iter().any(|op| line.starts_with(op)) {
             return inside + STEP;

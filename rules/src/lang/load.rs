@@ -9,16 +9,18 @@ use std::{
 use rhai::{AST, Engine, EvalAltResult, ParseError, ParseErrorType, Scope, Token};
 use sha2::{Digest, Sha256};
 
-use super::declare::{Collector, place};
+use super::declare::{Collector, Declarations, place};
 use crate::{
     ir::{
         diagnostic::{Diagnostics, LoadError, Place, did_you_mean},
         limits,
         pack::Pack,
+        site::is_layered,
     },
     lang::{
         causes::causes_first,
-        lower::names::Functions,
+        layer::lay_over,
+        lower::names::{Functions, Layer},
         options::LoadOptions,
         resolve,
         sandbox::{StepBudget, sandbox},
@@ -37,34 +39,31 @@ pub(crate) fn load_sources(sources: BTreeMap<Arc<str>, Arc<str>>, options: &Load
 
     let mut diagnostics = Diagnostics::default();
     let mut functions = Functions::default();
+    functions.is_layered = is_layered(&sources);
     let asts = match too_large(&sources, &mut diagnostics) {
         true => Vec::new(),
         false => compile(&engine, &sources, &tokens, &mut functions, &mut diagnostics),
     };
-    let mut library = AST::empty();
     for (file, ast) in &asts {
         for name in functions.add(file, ast) {
             let whole = Place { file: file.clone(), line: 0, column: 0 };
             let message = format!("another file has a function `{name}` as well");
             diagnostics.error("duplicate", &whole, message, "functions are known in all files: keep one of them");
         }
-        library.combine(ast.clone_functions_only());
     }
-    for (file, mut ast) in asts {
-        // Without functions of its own, a file shares the library instead of copying it.
-        ast.clear_functions();
-        let mut runnable = library.clone();
-        runnable.combine(ast).set_source(file.as_ref());
-        let _meter = StepBudget::new(limits::OPERATIONS);
-        if let Err(error) = engine.run_ast_with_scope(&mut Scope::new(), &runnable) {
-            runtime_error(&file, &error, &engine, &mut diagnostics);
-        }
-    }
-    let mut declarations = collector.take();
-    diagnostics.0.append(&mut declarations.diagnostics.0);
+    let (of_site, of_pack) = asts.into_iter().partition(|(file, _)| functions.layer_of(file) == Layer::Site);
+    let mut declarations = run(&engine, &collector, of_pack, &mut diagnostics);
+    let of_site = run(&engine, &collector, of_site, &mut diagnostics);
+    lay_over(&mut declarations, of_site, &mut diagnostics);
+    functions.callable = declarations.callable.iter().map(|function| function.name.clone()).collect();
+    functions.replaceable = declarations.replaceable.iter().map(|function| function.name.clone()).collect();
+    let whole = Place { file: "".into(), line: 0, column: 0 };
     if sources.is_empty() {
-        let whole = Place { file: "".into(), line: 0, column: 0 };
         diagnostics.error("empty", &whole, "the pack has no files", "a pack is a directory with `*.rhai` files");
+    } else if diagnostics.0.is_empty() && lacks_shipped_pack(&declarations) {
+        let hint = format!("to extend the shipped pack, add the line `extends(\"{}\");`", env!("CARGO_PKG_VERSION"));
+        diagnostics.error("initial", &whole, "the pack has no states, and does not say where hosts start", hint);
+        return Err(LoadError { diagnostics: diagnostics.0, sources });
     }
 
     let input = resolve::Input {
@@ -81,6 +80,32 @@ pub(crate) fn load_sources(sources: BTreeMap<Arc<str>, Arc<str>>, options: &Load
         Some(rules) if diagnostics.0.is_empty() => Ok(rules),
         _ => Err(LoadError { diagnostics: causes_first(diagnostics.0), sources }),
     }
+}
+
+/// True if the files look like a site's directory whose `extends` line is missing.
+fn lacks_shipped_pack(declarations: &Declarations) -> bool {
+    declarations.blocks.is_empty() && declarations.initial.is_empty() && declarations.extends.is_empty()
+}
+
+/// Runs files that share their functions, and returns what they declare.
+fn run(engine: &Engine, collector: &Collector, files: Vec<(Arc<str>, AST)>, errors: &mut Diagnostics) -> Declarations {
+    let mut library = AST::empty();
+    for (_, ast) in &files {
+        library.combine(ast.clone_functions_only());
+    }
+    for (file, mut ast) in files {
+        // Without functions of its own, a file shares the library instead of copying it.
+        ast.clear_functions();
+        let mut runnable = library.clone();
+        runnable.combine(ast).set_source(file.as_ref());
+        let _meter = StepBudget::new(limits::OPERATIONS);
+        if let Err(error) = engine.run_ast_with_scope(&mut Scope::new(), &runnable) {
+            runtime_error(&file, &error, engine, errors);
+        }
+    }
+    let mut declarations = collector.take();
+    errors.0.append(&mut declarations.diagnostics.0);
+    declarations
 }
 
 /// Names of the verbs with which files declare, in alphabetical order.

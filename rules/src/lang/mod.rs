@@ -6,6 +6,7 @@ pub(crate) mod check;
 pub(crate) mod declare;
 pub(crate) mod files;
 pub(crate) mod format;
+mod layer;
 pub(crate) mod load;
 pub(crate) mod lower;
 pub(crate) mod options;

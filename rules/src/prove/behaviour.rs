@@ -16,7 +16,8 @@ use crate::ir::{
     health::Source,
     invariant::Invariant,
     pack::{Arm, DeclaredState, Retained, Verb, targets},
-    snapshot::{Dpu, Host, Instance},
+    purpose::Purpose,
+    snapshot::{Dpu, Host, Instance, Tenancy},
     view::{Prevented, TenantState},
 };
 
@@ -56,19 +57,36 @@ pub(super) struct Behaviour<'a> {
 impl<'a> Behaviour<'a> {
     pub(super) fn of(subject: Subject<'a>, state: &'a DeclaredState) -> Self {
         let (logic, mut own) = (subject.logic, Self::decisions(subject, state, Hosts::InState));
-        let moves = |one: &Self| {
-            logic.any(one.taken.iter().filter(|taken| !matches!(taken.arm.verb, Verb::Wait(_))).map(|taken| taken.when))
-        };
         let reads_instance =
             state.reads.facts.iter().any(|fact| [Instance::present, Instance::tenant].contains(&fact.id));
         if !state.of_dpu && reads_instance && !subject.pack.purposes.keeps_tenants_off(state.path.as_str()) {
             let free = Self::decisions(subject, state, Hosts::WithoutTenant);
             let allocated = Self::decisions(subject, state, Hosts::WithInstance);
-            own.takes_instance =
-                logic.all([!logic.holds(Instance::present), !moves(&free), !free.errors[0], moves(&allocated)]);
+            // Nobody has released an instance that does not exist yet.
+            let has_none = logic.and(!logic.holds(Instance::present), !logic.holds(Instance::deletion_requested));
+            own.takes_instance = logic.all([has_none, !free.moves(), !free.errors[0], allocated.moves()]);
             own.stops_with_instance = allocated.stops;
         }
         own
+    }
+
+    /// Returns the hosts that leave the state, or enter it again.
+    fn moves(&self) -> Bit {
+        let moving = self.taken.iter().filter(|taken| !matches!(taken.arm.verb, Verb::Wait(_)));
+        self.of_host.logic.any(moving.map(|taken| taken.when))
+    }
+
+    /// Returns the hosts that stay, although their instance's release or restart is requested.
+    fn held_up(&self) -> Bit {
+        let logic = self.of_host.logic;
+        if self.state.of_dpu {
+            return NO;
+        }
+        let mut is_requested = logic.holds(Instance::deletion_requested);
+        if self.of_host.subject.pack.is_for(Purpose::InUse, &self.state.path) {
+            is_requested = logic.or(is_requested, logic.holds(Instance::reboot_requested));
+        }
+        logic.all([logic.holds(Instance::present), is_requested, !self.moves()])
     }
 
     /// Returns the hosts for which an arm has the last word on an effect.
@@ -208,6 +226,7 @@ impl<'a> Behaviour<'a> {
             *known = logic.or(*known, when);
         };
         self.deeds().into_iter().for_each(|(effect, when, ..)| add(effect, when));
+        add(Effect::HoldsUp, self.held_up());
         self.taken
             .iter()
             .flat_map(|taken| self.decided(taken))
@@ -221,7 +240,13 @@ impl<'a> Behaviour<'a> {
             add(Effect::TenantSees(line.state.name()), logic.and(open, self.view(&line.guard).yes));
             open = logic.and(open, !self.view(&line.guard).yes);
         }
-        add(Effect::TenantSees(TenantState::Invalid.name()), open);
+        if self.of_host.subject.pack.can_have_tenant(&self.state.path) {
+            let is_in_use = logic.holds(Tenancy::in_use);
+            add(Effect::TenantSees(TenantState::Configuring.name()), logic.and(open, is_in_use));
+            add(Effect::TenantSees(TenantState::Provisioning.name()), logic.and(open, !is_in_use));
+        } else {
+            add(Effect::TenantSees(TenantState::Invalid.name()), open);
+        }
         views.consoles.iter().for_each(|(used, guard)| add(Effect::Console(used.name()), self.view(guard).yes));
         views.infiniband_members.iter().for_each(|guard| add(Effect::Infiniband(true), self.view(guard).yes));
         if !views.infiniband_members.is_empty() {
@@ -250,17 +275,19 @@ impl<'a> Behaviour<'a> {
         let states = targets(arm, pack).into_iter().filter_map(|target| pack.states.get(target));
         let kept = |all: &'a [Retained], state: &DeclaredState| {
             let mut names: Vec<_> = all.iter().filter(|one| one.is_kept_in(&state.path)).map(|one| &one.name).collect();
+            // A step's counter bears only on the step's own arms, which are compared where they stand.
+            names.retain(|name| !name.starts_with(crate::ir::site::STEP_RECORDS));
             names.sort();
             names
         };
         let states: Vec<_> =
             states.map(|state| (&state.path, kept(&pack.counters, state), kept(&pack.notes, state))).collect();
-        let Arm { actions, counts, resets, notes, cause, clears_failure, select, split, .. } = arm;
+        let Arm { actions, computed, counts, resets, notes, cause, clears_failure, select, split, .. } = arm;
         let selection = (select.as_ref().map(|(_, selection)| selection), split.is_some());
         let words = format!(
             "{is_for_dpu} {} {:?}",
             arm.describe(pack),
-            (states, actions, counts, resets, notes, cause, clears_failure, selection)
+            (states, actions, computed, counts, resets, notes, cause, clears_failure, selection)
         );
         let (encoder, bound) = self.encoder(*is_for_dpu);
         let guards =

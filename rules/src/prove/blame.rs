@@ -30,8 +30,6 @@ pub(super) struct Blamed {
     pub(super) own: BTreeSet<Change>,
     /// The places in the old pack of other arms that some hosts no longer reach.
     pub(super) passed_over: BTreeSet<Place>,
-    /// The edit's arms, by their numbers in the new pack.
-    pub(super) arms: BTreeSet<usize>,
 }
 
 /// All changes by their edits. Those for which no edit is found are under `None`.
@@ -70,7 +68,6 @@ impl<'a> Blame<'a> {
                 }
                 let blamed = self.by_edit.entry(Some(arm.edit.clone())).or_default();
                 blamed.changes.entry(change.clone()).or_default().push(HostsIn { state, when });
-                blamed.arms.extend(arm.new);
                 if change.is_new || change.effect == Effect::Allocatable {
                     blamed.own.insert(change.clone());
                     continue;

@@ -1,7 +1,7 @@
 //! One difference in what two packs do to a host: how grave it is, and its words.
 
 use super::effect::{Effect, ImpactOf, impact};
-use crate::ir::{pack::Pack, purpose::Purpose, signature::Impact};
+use crate::ir::{pack::Pack, purpose::Purpose, signature::Impact, view::Prevented};
 
 /// An effect that only one of two packs has for some hosts.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -17,6 +17,8 @@ pub(super) enum Gravity {
     Retires,
     Destroys,
     Interrupts,
+    Offers,
+    HoldsUp,
     Withholds,
     Acts,
     Begins,
@@ -24,24 +26,43 @@ pub(super) enum Gravity {
     Other,
 }
 
-/// True if the hosts in this state are leaving the site for good.
-pub(super) fn is_retiring(pack: &Pack, state: &str) -> bool {
-    [Purpose::Decommissioning, Purpose::Deletion].into_iter().any(|purpose| pack.purposes.includes(purpose, state))
+/// What is known of the hosts to which a change happens.
+pub(super) struct Affected<'a> {
+    /// A tenant uses one of them, and has not released it.
+    pub(super) are_used: bool,
+    /// The states that they are in.
+    pub(super) states: Vec<&'a str>,
+}
+
+fn is_for(pack: &Pack, purposes: &[Purpose], state: &str) -> bool {
+    purposes.iter().any(|purpose| pack.purposes.includes(*purpose, state))
 }
 
 impl Change {
-    pub(super) fn gravity(&self, pack: &Pack, impacts: ImpactOf) -> Gravity {
+    /// An action counts as destroying or interrupting only where a tenant would lose something by it.
+    pub(super) fn gravity(&self, pack: &Pack, impacts: ImpactOf, hosts: &Affected<'_>) -> Gravity {
+        let is_retiring = |state: &str| is_for(pack, &[Purpose::Decommissioning, Purpose::Deletion], state);
+        let has_failed = |state: &&str| is_for(pack, &[Purpose::Failed, Purpose::PhaseFailed], state);
         match (&self.effect, self.is_new) {
             (Effect::Decides(_), _) => Gravity::Other,
             (Effect::Deletes, true) => Gravity::Retires,
-            (Effect::Boots(_), true) => Gravity::Destroys,
+            (Effect::Enters(to), true) if is_retiring(to) && !hosts.states.iter().all(|from| is_retiring(from)) => {
+                Gravity::Retires
+            }
+            (Effect::Enters(to), true) if is_for(pack, &[Purpose::Free], to) && hosts.states.iter().any(has_failed) => {
+                Gravity::Offers
+            }
+            (Effect::Boots(_), true) if hosts.are_used => Gravity::Destroys,
             (Effect::Does(action), true) => match impact(pack, impacts, action) {
-                Impact::Destroys => Gravity::Destroys,
-                Impact::Interrupts => Gravity::Interrupts,
-                Impact::Harmless => Gravity::Acts,
+                Impact::Destroys if hosts.are_used => Gravity::Destroys,
+                Impact::Interrupts if hosts.are_used => Gravity::Interrupts,
+                _ => Gravity::Acts,
             },
+            (Effect::Allocatable, true) => Gravity::Offers,
+            (Effect::HoldsUp, true) => Gravity::HoldsUp,
+            (Effect::Allows(what), false) if *what == Prevented::Release.name() => Gravity::HoldsUp,
             (Effect::Allocatable, false) => Gravity::Withholds,
-            (Effect::Allocatable | Effect::Boots(_), _) => Gravity::Acts,
+            (Effect::Boots(_), _) => Gravity::Acts,
             (_, true) => Gravity::Begins,
             (_, false) => Gravity::Ceases,
         }
@@ -55,6 +76,7 @@ impl Change {
             }
             (Effect::Does(action), Gravity::Interrupts) => format!("can now restart or interrupt, by {action}"),
             (Effect::Deletes, Gravity::Retires) => "can now delete a host".to_owned(),
+            (Effect::Enters(_), Gravity::Offers) => self.describe(Gravity::Begins),
             _ => self.describe(gravity),
         }
     }
@@ -67,7 +89,11 @@ impl Change {
             (Effect::Does(action), Gravity::Destroys) => format!("can now destroy or erase, by {action}"),
             (Effect::Does(action), Gravity::Interrupts) => format!("can now interrupt or restart, by {action}"),
             (Effect::Enters(state), Gravity::Retires) => format!("can now destroy a host, by sending it to {state}"),
+            (Effect::Enters(state), Gravity::Offers) => {
+                format!("can now offer a host that has failed, by sending it to {state}")
+            }
             (Effect::Deletes, Gravity::Retires) => "can now destroy a host, by deleting it".to_owned(),
+            (Effect::Allows(_), Gravity::HoldsUp) => "can now refuse a tenant's release".to_owned(),
             (_, Gravity::Withholds) => "can now withhold a host from tenants".to_owned(),
             (effect, _) if self.is_new => format!("can now {}", effect.describe()),
             (effect, _) => format!("may no longer {}", effect.describe()),

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::{
     behaviour::{Behaviour, alert_effects},
     blame::{Blame, Blamed, HostsIn},
-    change::{Change, Gravity},
+    change::{Affected, Change, Gravity},
     comparison::{Cause, Comparison, Consequence, Sameness},
     declared::{declared_changes, time_limit},
     edits::{Edit, EditKind, Edits},
@@ -13,11 +13,9 @@ use super::{
     encode::Subject,
     health::sources,
     invariants::Prover,
-    later::{Follower, path},
     logic::{Bit, Logic},
-    memory::Reach,
+    memory::{Memory, Reach},
     new_harms::{NewHarm, new_harms},
-    onward::Ahead,
     witness::{Found, find},
 };
 use crate::{
@@ -55,23 +53,21 @@ fn compare_with(logic: &Logic, old: &RuleSet, new: &RuleSet, impacts: ImpactOf) 
         blame.add_state(number, &former, behaviour, solver);
     }
 
-    let mut follower = Follower::new(was, is, impacts);
     let mut suspicions = Vec::new();
     for (edit, blamed) in &blame.by_edit {
-        for (change, hosts) in blamed.changes.clone() {
-            let gravity = change.gravity(new, impacts);
-            suspicions.push(Suspicion { edit, blamed, gravity, change, hosts, ahead: None });
-        }
-        for later in follower.follow(blamed, &mut prover.reach) {
-            let ahead = Some(later.ahead);
-            suspicions.push(Suspicion {
-                edit,
-                blamed,
-                gravity: later.gravity,
-                change: later.entry,
-                hosts: later.from,
-                ahead,
-            });
+        for (change, mut hosts) in blamed.changes.clone() {
+            let reach = &mut prover.reach;
+            // A request can be held up only where a host with an instance can come.
+            if change.effect == Effect::HoldsUp {
+                hosts.retain(|hosts| is_reached(reach, hosts, |memory| memory.has_instance));
+            }
+            let is_used = |memory: &Memory| memory.is_in_use && memory.is_rented();
+            let affected = Affected {
+                are_used: hosts.iter().any(|hosts| is_reached(reach, hosts, is_used)),
+                states: hosts.iter().map(|hosts| new.path_of(hosts.state)).collect(),
+            };
+            let gravity = change.gravity(new, impacts, &affected);
+            suspicions.push(Suspicion { edit, blamed, gravity, change, hosts });
         }
     }
     suspicions.sort_by_key(|suspicion| suspicion.gravity);
@@ -84,6 +80,15 @@ fn compare_with(logic: &Logic, old: &RuleSet, new: &RuleSet, impacts: ImpactOf) 
         comparison.causes.push(Cause { consequences: vec![one], ..Cause::default() });
     }
     comparison
+}
+
+/// True if some of the hosts can come to their state with such a memory.
+fn is_reached(reach: &mut Reach<'_>, hosts: &HostsIn, is_meant: impl Fn(&Memory) -> bool) -> bool {
+    (0..reach.visits.len()).any(|number| {
+        let is_there =
+            reach.visits.get(number).is_some_and(|visit| visit.state == hosts.state && is_meant(&visit.memory));
+        is_there && reach.may_hold(number, hosts.when)
+    })
 }
 
 /// Returns the questions to the report that hosts are judged by, unless both packs judge alike.
@@ -102,20 +107,6 @@ struct Suspicion<'a> {
     gravity: Gravity,
     change: Change,
     hosts: Vec<HostsIn>,
-    /// If the change is a move, what that leads to.
-    ahead: Option<Ahead>,
-}
-
-impl Suspicion<'_> {
-    fn describe(&self, pack: &Pack) -> String {
-        match &self.ahead {
-            Some(ahead) if ahead.effect != self.change.effect => {
-                let later = Change { is_new: true, effect: ahead.effect.clone() };
-                format!("{} later in {}", later.describe(self.gravity), path(pack, ahead.state))
-            }
-            _ => self.change.describe(self.gravity),
-        }
-    }
 }
 
 /// Returns an edit as a cause, still without consequences.
@@ -165,11 +156,7 @@ impl Search<'_> {
                 continue;
             }
             let consequence = self.consequence(&suspicion, comparison.consequences.len() < MAX_EXAMPLES);
-            let mut listed = consequence.clone();
-            if suspicion.ahead.is_none() {
-                listed.what = suspicion.change.listed_as(suspicion.gravity);
-            }
-            comparison.add(&listed);
+            comparison.add(&Consequence { what: suspicion.change.listed_as(suspicion.gravity), ..consequence.clone() });
             if !suspicion.blamed.own.contains(&suspicion.change) {
                 continue;
             }
@@ -185,26 +172,26 @@ impl Search<'_> {
     fn consequence(&mut self, suspicion: &Suspicion<'_>, wants_test: bool) -> Consequence {
         let Self { logic, old, new, .. } = *self;
         let is_confirmed = |host: &Snapshot| has_changed(&suspicion.change, old, new, host);
-        let mut states: Vec<_> = suspicion.hosts.iter().map(|hosts| path(new, hosts.state).to_owned()).collect();
+        let mut states: Vec<_> = suspicion.hosts.iter().map(|hosts| new.path_of(hosts.state).to_owned()).collect();
         states.dedup();
-        let mut one =
-            Consequence { what: suspicion.describe(new), states, tenants: false, confirmed: false, test: None };
+        let what = suspicion.change.describe(suspicion.gravity);
+        let mut one = Consequence { what, states, tenants: false, confirmed: false, test: None };
 
         // The best example is a tenant's host, then one that can come there.
         let mut visits: Vec<_> = self.reach.visits.iter().collect();
-        visits.sort_by_key(|visit| !visit.memory.has_instance);
+        visits.sort_by_key(|visit| (!visit.memory.is_in_use, !visit.memory.has_instance));
         let reached = visits.into_iter().flat_map(|visit| {
             suspicion.hosts.iter().filter(|hosts| hosts.state == visit.state).map(|hosts| Candidates {
                 state: hosts.state,
                 bits: [&visit.bits[..], &[hosts.when]].concat(),
-                have_tenants: visit.memory.has_instance,
+                have_tenants: visit.memory.is_in_use,
             })
         });
         let any = |hosts: &HostsIn| Candidates { state: hosts.state, bits: vec![hosts.when], have_tenants: false };
         let mut unsure = 0;
         for Candidates { state, bits, have_tenants } in reached.chain(suspicion.hosts.iter().map(any)) {
             let Some((_, solver)) = self.reach.states.get_mut(state) else { continue };
-            match find(logic, solver, path(new, state), &bits, &is_confirmed) {
+            match find(logic, solver, new.path_of(state), &bits, &is_confirmed) {
                 Found::None => continue,
                 Found::Unsure => unsure += 1,
                 Found::Host(sketch) => {
@@ -221,16 +208,7 @@ impl Search<'_> {
                 break;
             }
         }
-        if let Some(ahead) = &suspicion.ahead {
-            one.confirmed &= self.happens(ahead);
-        }
         one
-    }
-
-    fn happens(&mut self, ahead: &Ahead) -> bool {
-        let Some((_, solver)) = self.reach.states.get_mut(ahead.state) else { return false };
-        let happens = |host: &Snapshot| ahead.effect.happens(self.new, host);
-        matches!(find(self.logic, solver, path(self.new, ahead.state), &ahead.hosts, &happens), Found::Host(_))
     }
 }
 

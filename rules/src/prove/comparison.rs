@@ -51,7 +51,7 @@ pub struct Consequence {
     pub what: String,
     /// The states in which the solver has not excluded it.
     pub states: Vec<String>,
-    /// Whether a host with an instance can be among them.
+    /// Whether a host that a tenant uses can be among them.
     pub tenants: bool,
     /// Whether the real evaluator has confirmed it, or it is in what the packs declare.
     pub confirmed: bool,

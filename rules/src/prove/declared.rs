@@ -1,9 +1,10 @@
 //! What an edit changes beside guards and arms: states, purposes, times and limits.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, sync::Arc};
 
 use super::{behaviour::Behaviour, term::UNBOUND};
 use crate::ir::{
+    expr::Expr,
     pack::{DeclaredState, Pack},
     purpose::{Purpose, PurposeKind},
 };
@@ -47,8 +48,20 @@ pub(super) fn declared_changes(old: &Pack, new: &Pack) -> BTreeMap<&'static str,
         ("has states of DPUs in another order", reordered.collect()),
     ];
     let mut all: BTreeMap<_, _> = all.into_iter().filter(|(_, states)| !states.is_empty()).collect();
-    if old.impacts != new.impacts {
+    let in_both = || old.actions().filter(|name| new.actions.contains_key(*name));
+    if in_both().any(|name| old.declared_impact(name) != new.declared_impact(name)) {
         all.insert("gives actions another class", Vec::new());
+    }
+    if in_both().any(|name| old.site.order_limits.get(name) != new.site.order_limits.get(name)) {
+        all.insert("gives work orders other time limits", Vec::new());
+    }
+    // A line that holds for no host is as good as none.
+    let pins = |pack: &Pack| {
+        let all = pack.views.pins.iter().map(|guard| Arc::clone(&guard.expr));
+        Vec::from_iter(all.filter(|expr| **expr != Expr::Bool(false)))
+    };
+    if pins(old) != pins(new) {
+        all.insert("keeps automatic updates from other hosts", Vec::new());
     }
     let mut of_alerts = Purpose::all().filter(|purpose| purpose.kind() != PurposeKind::State);
     if of_alerts.any(|purpose| old.purposes.patterns(purpose).ne(new.purposes.patterns(purpose))) {

@@ -9,7 +9,9 @@ use crate::{
         expr::{Query, ReportRef},
         invariant::Invariant,
         pack::Pack,
+        purpose::Purpose,
         signature::Impact,
+        site::{ONCE, STEP_RECORDS},
         snapshot::{Instance, Snapshot},
         view::{BootTarget, ConsoleUse, Prevented, ScoutTask},
     },
@@ -31,6 +33,8 @@ pub(super) enum Effect {
     Boots(&'static str),
     /// A tenant can get it.
     Allocatable,
+    /// The host stays, although its instance's release or restart is requested.
+    HoldsUp,
     Enters(Arc<str>),
     /// No alert prevents this.
     Allows(&'static str),
@@ -52,7 +56,7 @@ impl Effect {
     pub(super) fn is_of_arms(&self) -> bool {
         match self {
             Self::Does(action) => ScoutTask::ALL.iter().all(|task| task.action() != **action),
-            Self::Deletes | Self::Allocatable | Self::Enters(_) | Self::Decides(_) => true,
+            Self::Deletes | Self::Allocatable | Self::HoldsUp | Self::Enters(_) | Self::Decides(_) => true,
             _ => false,
         }
     }
@@ -60,7 +64,11 @@ impl Effect {
     /// After "can".
     pub(super) fn describe(&self) -> String {
         match self {
-            Self::Does(action) => format!("do {action}"),
+            Self::Does(action) => match action.strip_prefix(STEP_RECORDS) {
+                Some(step) => format!("run the step `{}`", step.trim_end_matches(ONCE)),
+                None => format!("do {action}"),
+            },
+            Self::HoldsUp => "hold up a tenant's release or restart".to_owned(),
             Self::Deletes => "delete a host".to_owned(),
             Self::Boots(target) => format!("boot {target}"),
             Self::Allocatable => "offer a host to tenants".to_owned(),
@@ -86,10 +94,12 @@ impl Effect {
             }
             Self::Deletes => matches!(rules.decision(host), Decision::Delete(_)),
             Self::Boots(target) => rules.boots(host).is_some_and(|choice| choice.target.name() == *target),
-            Self::Allocatable => {
-                !host.host.cleaning_due
-                    && rules.prevented_by(Prevented::Allocation, &without_tenant(host)).is_none()
-                    && takes_instance(rules, host)
+            Self::Allocatable => rules.offers(host),
+            Self::HoldsUp => {
+                let awaits_restart = host.instance.reboot_requested && rules.is_for(Purpose::InUse, &host.state.path);
+                host.instance.present
+                    && (host.instance.deletion_requested || awaits_restart)
+                    && matches!(rules.decision(host), Decision::Wait(_) | Decision::Error(_))
             }
             Self::Enters(state) => {
                 let decision = rules.decision(host);
@@ -115,29 +125,6 @@ impl Effect {
     }
 }
 
-/// The controller's test of a free host: the rules leave it where it is, and would move it for an instance.
-pub(super) fn takes_instance(rules: &RuleSet, host: &Snapshot) -> bool {
-    !host.instance.present
-        && !rules.is_dpu_state(&host.state.path)
-        && !rules.purposes.keeps_tenants_off(host.state.path.as_str())
-        && matches!(rules.decision(&without_tenant(host)), Decision::Wait(_))
-        && matches!(rules.decision(&with_instance(host)), Decision::Go(_))
-}
-
-/// Returns a free host as it is before `instance.tenant` asks for it.
-fn without_tenant(host: &Snapshot) -> Snapshot {
-    let mut free = host.clone();
-    free.instance.tenant.clear();
-    free
-}
-
-/// Returns a free host as it is once `instance.tenant` has got it.
-pub(super) fn with_instance(host: &Snapshot) -> Snapshot {
-    let mut allocated = host.clone();
-    allocated.instance.present = true;
-    allocated
-}
-
 /// True if an invariant reads `instance.tenant`. For `allocates`, it then speaks of the host with that tenant's instance.
 pub(super) fn names_tenant(invariant: &Invariant) -> bool {
     invariant.conditions.iter().flat_map(|(guard, _)| &guard.reads.facts).any(|fact| fact.id == Instance::tenant)
@@ -151,18 +138,8 @@ fn steps(decision: &Decision) -> &[DpuStep] {
     }
 }
 
-/// Those on the host.
-pub(super) fn own_actions(decision: &Decision) -> &[Action] {
-    match decision {
-        Decision::Go(go) => &go.actions,
-        Decision::Wait(wait) => &wait.actions,
-        Decision::Delete(delete) => &delete.actions,
-        Decision::Error(_) => &[],
-    }
-}
-
 fn actions(decision: &Decision) -> impl Iterator<Item = &Action> {
-    own_actions(decision).iter().chain(steps(decision).iter().flat_map(|step| &step.actions))
+    decision.own_actions().iter().chain(steps(decision).iter().flat_map(|step| &step.actions))
 }
 
 /// A decision without what only words it.

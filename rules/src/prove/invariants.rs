@@ -6,7 +6,7 @@ use serde::Serialize;
 
 use super::{
     behaviour::Behaviour,
-    effect::{Effect, ImpactOf, impact, names_tenant, takes_instance, with_instance},
+    effect::{Effect, ImpactOf, impact, names_tenant},
     encode::Subject,
     health::sources,
     logic::{Bit, Logic, NO},
@@ -17,7 +17,7 @@ use super::{
     witness::{Found, find, obstacle},
 };
 use crate::{
-    eval::RuleSet,
+    eval::{RuleSet, view::with_instance},
     ir::{
         diagnostic::Place,
         expr::Expr,
@@ -283,9 +283,7 @@ impl<'a> Prover<'a> {
                     step.arm as usize == taken.number && matches!(step.result, ArmResult::Taken | ArmResult::Blocked)
                 })
             }),
-            Step::Allocation(free) => {
-                self.find(free, &[self.takes_instance(free)], &|host| takes_instance(rules, host))
-            }
+            Step::Allocation(free) => self.find(free, &[self.takes_instance(free)], &|host| rules.takes_instance(host)),
             Step::Start | Step::Release | Step::OtherDpu | Step::World(_) => return true,
             Step::Assumed => return false,
         };
@@ -319,11 +317,13 @@ impl<'a> Prover<'a> {
         way.dedup();
         let state = self.reach.visits.get(visit).map_or(0, |visit| visit.state);
         steps.push(WayStep { what: what.clone(), by: Some(by.clone()), from: state });
-        let deed = self.deeds.get(state).into_iter().flatten().find(|(_, _, place, _)| *place == by);
+        let deeds = self.deeds.get(state).into_iter().flatten().filter(|(_, _, place, _)| *place == by);
+        // A line can have several effects, of which the words name one.
+        let deed = deeds.min_by_key(|(effect, ..)| !what.starts_with(&format!("{} in ", effect.describe())));
         let effect = deed.map(|(effect, ..)| effect.clone());
         let test = sketch.test(title, self.rules);
-        let has_instance = self.reach.visits.get(visit).is_some_and(|visit| visit.memory.has_instance);
-        Violation { what, by: by.clone(), way, test, steps, has_instance, effect }
+        let is_in_use = self.reach.visits.get(visit).is_some_and(|visit| visit.memory.is_in_use);
+        Violation { what, by: by.clone(), way, test, steps, is_in_use, effect, ends_as_before: false }
     }
 }
 

@@ -35,7 +35,7 @@ pub(super) struct Memory {
     is_released: bool,
     on_tenant_network: bool,
     /// These four are the facts of [`Tenancy`].
-    is_in_use: bool,
+    pub(super) is_in_use: bool,
     system_may_run: bool,
     is_restarted: bool,
     consent: Consent,
@@ -73,7 +73,7 @@ impl Memory {
             .collect()
     }
 
-    fn is_rented(&self) -> bool {
+    pub(super) fn is_rented(&self) -> bool {
         self.has_instance && !self.is_released
     }
 
@@ -422,7 +422,7 @@ fn keeps_request(pack: &Pack, arm: &Arm, to: usize) -> bool {
 }
 
 /// The states and memories after an arm.
-pub(super) fn successors(pack: &Pack, state: usize, memory: &Memory, taken: &Taken<'_>) -> Vec<(usize, Memory)> {
+fn successors(pack: &Pack, state: usize, memory: &Memory, taken: &Taken<'_>) -> Vec<(usize, Memory)> {
     let Taken { arm, is_for_dpu, .. } = taken;
     let keep = |notes: &BTreeMap<String, String>, to: usize| match pack.states.get(to) {
         Some(to) if !(*is_for_dpu && to.of_dpu && !matches!(arm.verb, Verb::HostGo(_))) => {

@@ -24,7 +24,7 @@
 //! vacuity     invariants that can never apply
 //! change, declared, comparison   what can differ between two packs
 //! blame       the edit that causes each difference
-//! onward, later, new_harms   what a new move leads to
+//! new_harms   the harms that an edit newly allows
 //! invariants, compare   the two questions
 //! harms       whether a pack can do what the interlocks forbid
 //! ```
@@ -49,13 +49,11 @@ mod harms;
 mod health;
 mod inherited;
 mod invariants;
-mod later;
 mod lists;
 mod logic;
 mod members;
 mod memory;
 mod new_harms;
-mod onward;
 mod operators;
 mod sketch;
 mod solver;

@@ -2,7 +2,6 @@
 
 use super::{
     blame::Blame, change::Gravity, comparison::Consequence, edits::Edit, harms::HarmProof, invariants::Prover,
-    later::path,
 };
 use crate::{
     eval::RuleSet,
@@ -40,8 +39,8 @@ pub(super) fn new_harms(prover: &mut Prover<'_>, old: &RuleSet, blame: &Blame<'_
             }
             let consequence = Consequence {
                 what: what.clone(),
-                states: vec![path(prover.rules, step.from).to_owned()],
-                tenants: found.has_instance,
+                states: vec![prover.rules.path_of(step.from).to_owned()],
+                tenants: found.is_in_use,
                 confirmed: true,
                 test: Some(found.test.clone()),
             };

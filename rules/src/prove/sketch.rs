@@ -4,10 +4,7 @@ use std::collections::BTreeMap;
 
 use serde_yaml::{Mapping, Value as Yaml};
 
-use super::{
-    effect::own_actions,
-    term::{DpuNumber, Slot, Unknown, What},
-};
+use super::term::{DpuNumber, Slot, Unknown, What};
 use crate::{
     eval::RuleSet,
     ir::{decision::Decision, health::StoredSource, snapshot::Snapshot},
@@ -117,7 +114,7 @@ impl Sketch {
             Decision::Error(fault) => ("error", Yaml::from(&*fault.reason)),
             Decision::Delete(_) => ("delete", true.into()),
         }];
-        let actions: Vec<&str> = own_actions(&decision).iter().map(|action| &*action.name).collect();
+        let actions: Vec<&str> = decision.own_actions().iter().map(|action| &*action.name).collect();
         expected.extend((!actions.is_empty()).then(|| ("does", actions.into())));
         expected.extend(rules.scout_task(&host, None).map(|task| ("scout_task", task.name().into())));
         expected.extend(rules.boots(&host).map(|choice| ("boots", choice.target.name().into())));

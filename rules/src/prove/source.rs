@@ -6,7 +6,7 @@ use std::{
     sync::Arc,
 };
 
-use crate::ir::{diagnostic::Place, pack::Pack};
+use crate::ir::{diagnostic::Place, pack::Pack, site::SHIPPED_DIR};
 
 /// How the lines begin that define a name which guards can use.
 const DEFINITIONS: [&str; 3] = ["fn ", "timeout(\"", "limit(\""];
@@ -28,7 +28,10 @@ fn indentation(line: &str) -> usize {
 impl<'a> Source<'a> {
     pub(super) fn of(pack: &'a Pack) -> Self {
         let mut source = Self { files: BTreeMap::new(), definitions: BTreeMap::new() };
-        for (file, text) in &pack.sources {
+        // A site's definition replaces the shipped one, so it has to come later.
+        let mut files = Vec::from_iter(&pack.sources);
+        files.sort_by_key(|(file, _)| !file.starts_with(SHIPPED_DIR));
+        for (file, text) in files {
             source.files.insert(file, text.lines().collect());
             for (line, text) in (1..).zip(text.lines()) {
                 if let Some(name) = DEFINITIONS.iter().find_map(|start| names(text.strip_prefix(start)?).next()) {
@@ -37,6 +40,14 @@ impl<'a> Source<'a> {
             }
         }
         source
+    }
+
+    /// Returns the lines of the file that corresponds to one of another pack. Shipped files are the same whether or not a
+    /// site's directory lies over them.
+    fn file_like(&self, file: &str) -> Option<&Vec<&'a str>> {
+        let below = || self.files.get(format!("{SHIPPED_DIR}{file}").as_str());
+        let whole = || self.files.get(file.strip_prefix(SHIPPED_DIR)?);
+        self.files.get(file).or_else(below).or_else(whole)
     }
 
     /// Returns the line at a place, and the lines that are indented below it.
@@ -49,7 +60,7 @@ impl<'a> Source<'a> {
 
     /// Returns the first line of a statement that the same file of the old pack does not have.
     fn new_line(&self, old: &Self, place: &Place) -> Option<Place> {
-        let known = old.files.get(&*place.file).map_or(&[][..], Vec::as_slice);
+        let known = old.file_like(&place.file).map_or(&[][..], Vec::as_slice);
         let is_new = |text: &str| !text.starts_with("//") && known.iter().all(|line| line.trim() != text);
         let (line, text) = (place.line..).zip(self.statement(place)).find(|(_, text)| is_new(text.trim()))?;
         let column = if line == place.line { place.column } else { indentation(text) + 1 };

@@ -6,7 +6,11 @@ use super::{
     edits::{Edit, EditKind, Edits, arms_of},
     effect::Effect,
 };
-use crate::ir::{diagnostic::Place, pack::Pack};
+use crate::{
+    eval::RuleSet,
+    ir::{diagnostic::Place, pack::Pack},
+    suite::test_snapshots,
+};
 
 /// A host to which it happens.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -23,10 +27,13 @@ pub struct Violation {
     /// The same way with the place of each step. The last step is the violation itself.
     pub steps: Vec<WayStep>,
     #[serde(skip)]
-    pub(super) has_instance: bool,
+    pub(super) is_in_use: bool,
     /// An effect of the line that does it.
     #[serde(skip)]
     pub(super) effect: Option<Effect>,
+    /// The baseline has that effect on the same host, so the last step needs no edit.
+    #[serde(skip)]
+    pub(super) ends_as_before: bool,
 }
 
 /// One step on the way to a violation.
@@ -62,13 +69,31 @@ impl WayStep {
 }
 
 impl Violation {
+    /// Returns the violation without blaming an edit for its last step, if `baseline` does the same to its host.
+    #[must_use]
+    pub fn compared_with(&self, baseline: &RuleSet) -> Self {
+        let hosts = test_snapshots([("the violation", self.test.as_str())]).unwrap_or_default();
+        let example = hosts.first().zip(self.effect.as_ref());
+        let ends_as_before = example.is_some_and(|((_, host), effect)| effect.happens(baseline, host));
+        Self { ends_as_before, ..self.clone() }
+    }
+
+    /// True if a step on the way differs between `baseline` and `pack`.
+    #[must_use]
+    pub fn needs_edit(&self, pack: &Pack, baseline: &Pack) -> bool {
+        self.edits(pack, &Edits::between(baseline, pack)).iter().any(Option::is_some)
+    }
+
     /// Returns for each step the edit that bears on it.
     pub(super) fn edits(&self, pack: &Pack, edits: &Edits<'_>) -> Vec<Option<Edit>> {
         let mut all: Vec<_> = self.steps.iter().map(|step| step.edit(pack, edits)).collect();
-        if all.iter().all(Option::is_none)
-            && let Some(last) = all.last_mut()
-        {
-            *last = self.effect.as_ref().and_then(|effect| edits.beside_arms(effect));
+        let has_no_edit = all.iter().all(Option::is_none);
+        if let Some(last) = all.last_mut() {
+            if self.ends_as_before {
+                *last = None;
+            } else if has_no_edit {
+                *last = self.effect.as_ref().and_then(|effect| edits.beside_arms(effect));
+            }
         }
         all
     }

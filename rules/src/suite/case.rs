@@ -16,6 +16,8 @@ pub(super) struct Suite {
     /// Facts of every DPU.
     pub(super) dpu: BTreeMap<String, serde_yaml::Value>,
     pub(super) dpus: usize,
+    /// The place for steps at which the host of every case is.
+    pub(super) at: Option<String>,
     pub(super) cases: Vec<Case>,
 }
 
@@ -27,6 +29,14 @@ pub(super) struct Case {
     pub(super) dpus: Option<usize>,
     /// The time of the decision, for a case with timestamps.
     pub(super) now: Option<Micros>,
+    /// The place for steps at which the host is.
+    pub(super) at: Option<String>,
+    /// The seconds for which the host has waited at its step.
+    pub(super) waited: u64,
+    /// The site's work orders that a service has done.
+    pub(super) done: Vec<String>,
+    /// How often each step that asks for something has asked.
+    pub(super) asked: u32,
     pub(super) facts: BTreeMap<String, serde_yaml::Value>,
     pub(super) health: BTreeMap<String, HealthReport>,
     pub(super) expect: Expectation,

@@ -1,15 +1,15 @@
 //! Compares the expectation of a test case with the decision.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Deserialize;
 
 use crate::{
-    eval::RuleSet,
+    eval::{RuleSet, view::with_instance},
     ir::{
         decision::{Action, Argument, Decision, DpuStep, FailureChange, OnFailure},
         snapshot::Snapshot,
-        view::ScoutTask,
+        view::{Prevented, ScoutTask},
     },
 };
 
@@ -46,6 +46,14 @@ pub struct Expectation {
     pub scout_task: Option<String>,
     /// What the host boots, or `nothing`; can be the only expectation.
     pub boots: Option<String>,
+    /// The site's step that decides, or `none`; can be the only expectation.
+    pub step: Option<String>,
+    /// Whether `instance.tenant` could get the host; can be the only expectation.
+    pub offered: Option<bool>,
+    /// The probes of all alerts that the rules raise themselves; can be the only expectation.
+    pub alerts: Option<BTreeSet<String>>,
+    /// Whether the host gets no automatic updates; can be the only expectation.
+    pub pinned: Option<bool>,
 }
 
 /// An action by name, or with its DPUs and arguments.
@@ -130,14 +138,21 @@ pub(super) fn compare(
             _ => {}
         }
     }
+    compare_site(expected, decision, snapshot, rules)?;
     let said = [expected.go.is_some(), expected.wait.is_some(), expected.error.is_some(), expected.delete];
     let decisions = said.iter().filter(|said| **said).count();
+    let Expectation { step, offered, alerts, pinned, .. } = expected;
+    let is_of_site = step.is_some() || offered.is_some() || alerts.is_some() || pinned.is_some();
+    if decisions == 0 && is_of_site {
+        return compare_actions(expected.does.as_deref(), decision.own_actions());
+    }
     if decisions == 0 && (expected.tenant_sees.is_some() || expected.boots.is_some() || tells) {
         return Ok(());
     }
     if decisions != 1 {
         return Err(
-            "`expect` needs exactly one of `go`, `wait`, `error` and `delete`, or `tenant_sees`, `scout_task` or `boots`"
+            "`expect` needs exactly one of `go`, `wait`, `error` and `delete`, or `tenant_sees`, `scout_task`, \
+                    `boots`, `step`, `offered`, `alerts` or `pinned`"
                 .to_owned(),
         );
     }
@@ -190,6 +205,37 @@ pub(super) fn compare(
         }
     }
     Ok(())
+}
+
+/// Compares what a site's files decide on.
+fn compare_site(expected: &Expectation, decision: &Decision, host: &Snapshot, rules: &RuleSet) -> Result<(), String> {
+    if let Some(wanted) = &expected.step {
+        let step = rules.deciding_step(host).unwrap_or("none");
+        if wanted != step {
+            return Err(format!("the step that decides is {step}, and the decision is {}", describe(decision)));
+        }
+    }
+    match expected.offered {
+        Some(true) if !rules.offers(host) => {
+            let alert =
+                rules.prevented_by(Prevented::Allocation, host).map(|(alert, _)| format!("it has {}", alert.id));
+            let for_instance = || format!("for an instance, {}", describe(&rules.decision(&with_instance(host))));
+            return Err(format!("the host is not offered: {}", alert.unwrap_or_else(for_instance)));
+        }
+        Some(false) if rules.offers(host) => return Err("the host is offered".to_owned()),
+        _ => {}
+    }
+    if let Some(wanted) = &expected.alerts {
+        let raised: BTreeSet<String> = rules.raised_alerts(host).into_iter().map(|seen| seen.alert.id).collect();
+        if raised != *wanted {
+            return Err(format!("the rules raise [{}]", Vec::from_iter(raised).join(", ")));
+        }
+    }
+    match expected.pinned {
+        Some(true) if !rules.pins_firmware(host) => Err("the host's firmware is not pinned".to_owned()),
+        Some(false) if rules.pins_firmware(host) => Err("the host's firmware is pinned".to_owned()),
+        _ => Ok(()),
+    }
 }
 
 fn same<T: PartialEq + std::fmt::Debug>(what: &str, expected: Option<&T>, found: Option<&T>) -> Result<(), String> {

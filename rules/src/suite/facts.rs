@@ -18,12 +18,13 @@ pub(crate) const NOW: u64 = 1_750_000_000_000_000;
 /// Default time in the state: a minute.
 const ELAPSED: u64 = 60_000_000;
 
-pub(super) fn snapshot(suite: &Suite, case: &Case) -> Result<Snapshot, String> {
+/// Returns the host of a case. The file and the case add to `facts`, or replace them.
+pub(super) fn snapshot(suite: &Suite, case: &Case, mut facts: BTreeMap<String, Yaml>) -> Result<Snapshot, String> {
     let count = case.dpus.unwrap_or(suite.dpus);
     let values = |facts: &BTreeMap<String, Yaml>| facts.values().map(read::count).sum::<usize>();
     let of_dpus = case.of_dpus.values().map(values).sum::<usize>();
     read::check_size(count, values(&suite.dpu), values(&suite.base) + values(&case.facts) + of_dpus)?;
-    let mut facts = suite.base.clone();
+    facts.extend(suite.base.clone());
     facts.extend(case.facts.clone());
     for dpu in 0..count {
         for (name, value) in &suite.dpu {

@@ -14,12 +14,14 @@
 //! Facts derived from timestamps are set as rules see them: `state.elapsed: 600`, `host.rebooted_since_state_change: true`.
 
 mod case;
+mod coverage;
 pub(crate) mod diff;
 mod expect;
 mod facts;
 pub(crate) mod graph;
 mod read;
 mod record;
+mod steps;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -30,13 +32,8 @@ use serde::Serialize;
 
 use self::case::{Case, Suite};
 use crate::{
-    eval::RuleSet,
-    ir::{
-        limits,
-        pack::Arm,
-        snapshot::Snapshot,
-        trace::{ArmResult, Decided},
-    },
+    eval::{RuleSet, view::with_instance},
+    ir::{limits, pack::Arm, site::SHIPPED_DIR, snapshot::Snapshot},
     lang::files::read_pack_files,
 };
 
@@ -48,7 +45,7 @@ pub(crate) use facts::NOW;
 pub struct SuiteResult {
     /// Every case, in order.
     pub cases: Vec<CaseResult>,
-    /// Arms and `boots` lines that no test covers.
+    /// Arms and `boots` lines that no test covers. For a site's directory, only its own steps and lines count.
     pub untested: Vec<UntestedArm>,
     /// How many arms and `boots` lines there are.
     pub arms: usize,
@@ -113,7 +110,7 @@ impl RuleSet {
                 }
             };
             for case in &suite.cases {
-                let (failure, decided_by) = match self.snapshot_of(&suite, case) {
+                let (failure, decided_by) = match self.snapshot_of(&suite, case, &mut reached) {
                     Ok(snapshot) => {
                         let line = case.expect.boots.as_ref().and_then(|_| self.boot_line(&snapshot));
                         reached_boots.extend(line.map(|(number, _)| number));
@@ -125,7 +122,13 @@ impl RuleSet {
             }
         }
         result.untested = self.untested(&reached);
-        result.untested.extend(self.untested_boots(&reached_boots));
+        if self.is_layered() {
+            let of_site = self.arms.iter().map(|arm| &arm.place).filter(|place| self.is_of_site(place));
+            result.arms = BTreeSet::from_iter(of_site).len();
+            result.untested.retain(|arm| !arm.at.starts_with(SHIPPED_DIR));
+        } else {
+            result.untested.extend(self.untested_boots(&reached_boots));
+        }
         result
     }
 
@@ -140,8 +143,8 @@ impl RuleSet {
         untested.collect()
     }
 
-    fn snapshot_of(&self, suite: &Suite, case: &Case) -> Result<Snapshot, String> {
-        let snapshot = facts::snapshot(suite, case)?;
+    fn snapshot_of(&self, suite: &Suite, case: &Case, reached: &mut [bool]) -> Result<Snapshot, String> {
+        let mut snapshot = facts::snapshot(suite, case, self.starting_facts(suite, case)?)?;
         if !self.has_state(&snapshot.state.path) {
             let near = types::nearest(snapshot.state.path.as_str(), self.states().map(|state| state.as_str()));
             let hint = near.map(|near| format!(", did you mean `{near}`?")).unwrap_or_default();
@@ -153,6 +156,11 @@ impl RuleSet {
             let hint = types::did_you_mean(class, &self.classifications().collect::<Vec<_>>());
             return Err(format!("the rules declare no classification `{class}`{hint}"));
         }
+        if steps::names_no_state(suite, case) {
+            self.advance(suite, case, &mut snapshot, reached)?;
+        } else if case.waited > 0 || case.asked > 0 || !case.done.is_empty() {
+            return Err("`waited`, `done` and `asked` are for a case with `at`".to_owned());
+        }
         Ok(snapshot)
     }
 
@@ -163,7 +171,11 @@ impl RuleSet {
     /// If the case fails: why, and the arm that decided.
     fn run_case(&self, case: &Case, snapshot: &Snapshot, reached: &mut [bool]) -> Option<(String, String)> {
         let decided = self.decide(snapshot);
-        mark(&decided, reached);
+        coverage::mark(&decided, reached);
+        if case.expect.offered.is_some() {
+            // The arms that keep a host from tenants decide only for an instance.
+            coverage::mark(&self.decide(&with_instance(snapshot)), reached);
+        }
         let failure = expect::compare(&case.expect, &decided.decision, snapshot, self).err()?;
         let arm = decided.trace.steps.last().and_then(|step| self.arms.get(step.arm as usize));
         let arm = arm.map(|arm| format!("{}:{}: {}", arm.place.file, arm.place.line, arm.describe(self)));
@@ -197,17 +209,6 @@ impl RuleSet {
     }
 }
 
-/// Marks the arms that a decision covers. A gate counts as covered only if it was closed.
-fn mark(decided: &Decided, reached: &mut [bool]) {
-    for step in &decided.trace.steps {
-        if matches!(step.result, ArmResult::Taken | ArmResult::Blocked | ArmResult::Failed)
-            && let Some(reached) = reached.get_mut(step.arm as usize)
-        {
-            *reached = true;
-        }
-    }
-}
-
 /// The snapshots of a pack's tests, by the names of their cases: to evaluate other rules with them, or to start a new
 /// test from one.
 ///
@@ -220,7 +221,8 @@ pub fn test_snapshots<'t>(
     for (file, text) in files {
         let suite = read::suite(text).map_err(|error| format!("{file}: {error}"))?;
         for case in &suite.cases {
-            let snapshot = facts::snapshot(&suite, case).map_err(|error| format!("{file}: {}: {error}", case.name))?;
+            let snapshot = facts::snapshot(&suite, case, BTreeMap::new())
+                .map_err(|error| format!("{file}: {}: {error}", case.name))?;
             snapshots.push((case.name.clone(), snapshot));
         }
     }
@@ -252,5 +254,5 @@ impl Snapshot {
 
 /// The host of a test case, which is given as it is written.
 pub(crate) fn host_of_case(case: serde_yaml::Value) -> Option<Snapshot> {
-    facts::snapshot(&Suite::default(), &serde_yaml::from_value(case).ok()?).ok()
+    facts::snapshot(&Suite::default(), &serde_yaml::from_value(case).ok()?, BTreeMap::new()).ok()
 }

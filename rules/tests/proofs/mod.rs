@@ -105,11 +105,9 @@ fn a_restart_on_saturdays_is_found_unless_it_spares_tenants() {
 
     let careful = weekly(" && !h.instance.present");
     assert_is_safe(&careful, &[]);
-    let gravest = from_shipped(&careful).consequences.remove(0);
-    assert_eq!(
-        (gravest.what.as_str(), gravest.tenants),
-        ("can now restart or interrupt, by redfish.force_restart", false)
-    );
+    let all = from_shipped(&careful).consequences;
+    let restart = all.iter().find(|one| one.what.starts_with("can now") && one.what.contains("force_restart")).unwrap();
+    assert_eq!((restart.what.as_str(), restart.tenants), ("can now do redfish.force_restart", false));
 }
 
 #[test]

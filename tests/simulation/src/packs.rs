@@ -69,7 +69,7 @@ impl Pack {
         if let Some(packs) = loaded.get(&key) {
             return Ok(packs);
         }
-        let mut files = controller::read_pack_dir(&dir)?;
+        let mut files = app::rule_packs::with_shipped_layer(controller::read_pack_dir(&dir)?)?;
         files.retain(|file| file.path.ends_with(".rhai"));
         Ok(loaded.entry(key).or_insert(load(files)?.leak()))
     }

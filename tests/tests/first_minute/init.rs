@@ -46,7 +46,7 @@ fn rule_tools_use_the_built_in_pack_only_where_there_is_no_other() -> Result<()>
     assert!(must(folder, "sitectl rules graph --top Assigned")?.contains("WaitingForNetworkConfig"));
     for line in ["sitectl rules fmt", "sitectl rules test --watch"] {
         let (code, output) = run(folder, line)?;
-        assert!(code == Some(2) && output.contains("sitectl init DIR"), "{line}: {output}");
+        assert!(code == Some(2) && output.contains("sitectl rules new DIR"), "{line}: {output}");
     }
     assert_eq!(run(folder, "sitectl rules check misspelt")?.0, Some(1));
     assert_eq!(fs::read_dir(folder)?.count(), 0);

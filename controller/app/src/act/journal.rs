@@ -13,6 +13,7 @@ use super::{
     journal_entry::{JournalEntry, Step},
     registry::{ActionSpec, Kind},
     remote::{Progress, Remote},
+    site_actions::is_site_order,
     target::{dpu_of, machine_of, machines},
 };
 
@@ -142,7 +143,11 @@ impl<'a> Journal<'a> {
             None => line.state_version == version,
         };
         let own = self.record.actions.iter().filter(move |line| line.name == name && is_of_stay(line));
-        own.map(|line| (line, JournalEntry::of(line))).filter(move |(_, other)| other.is_same(&entry))
+        // The arguments of a site's order can follow the host's facts, and that must not give a second order.
+        let compares_arguments = !is_site_order(name);
+        own.map(|line| (line, JournalEntry::of(line))).filter(move |(_, other)| {
+            other.is_of_same_decision(&entry) && (!compares_arguments || other.args == entry.args)
+        })
     }
 
     fn next_try(&self, number: u32, failed_at: Timestamp, failures: usize) -> Timestamp {

@@ -44,9 +44,9 @@ impl JournalEntry {
         Self { step: step.to_string(), dpus: action.dpus.clone(), args: action.args.clone(), done, ended: None }
     }
 
-    /// The same action of the same decision, whatever its progress.
-    pub(super) fn is_same(&self, other: &Self) -> bool {
-        (&self.step, &self.dpus, &self.args) == (&other.step, &other.dpus, &other.args)
+    /// True if both are of the same decision and for the same machines, whatever their arguments and progress are.
+    pub(super) fn is_of_same_decision(&self, other: &Self) -> bool {
+        self.step == other.step && self.dpus == other.dpus
     }
 
     /// Whether it is for this machine, and still open.

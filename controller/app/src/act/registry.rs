@@ -6,7 +6,11 @@
 #[cfg(test)]
 mod tests;
 
-use std::time::Duration;
+use std::{
+    collections::BTreeMap,
+    sync::{Mutex, PoisonError},
+    time::Duration,
+};
 
 use bmc::ResetType;
 use fleet::{HostRecord, RequestKind};
@@ -22,6 +26,7 @@ use super::{
     journal_entry::{RESTART_DPU, RESTART_HOST},
     remote::{Evidence, PowerWork, Remote, SettingsWork, StorageWork, UefiWork},
     rows::Rows,
+    site_actions::{is_named_by_site, is_site_order, lasting},
 };
 
 /// An action that rules can name.
@@ -389,7 +394,21 @@ const ACTIONS: &[ActionSpec] = &[
 
 /// The action of this name.
 pub fn spec(name: &str) -> Option<&'static ActionSpec> {
+    if is_named_by_site(name) {
+        return Some(spec_of_site(name));
+    }
     ACTIONS.iter().find(|known| known.name == name)
+}
+
+/// Returns the spec of an action that a site has named. The pack declares an order's impact and time limit.
+fn spec_of_site(name: &str) -> &'static ActionSpec {
+    static SPECS: Mutex<BTreeMap<&'static str, &'static ActionSpec>> = Mutex::new(BTreeMap::new());
+    let name = lasting(name);
+    let mut specs = SPECS.lock().unwrap_or_else(PoisonError::into_inner);
+    specs.entry(name).or_insert_with(|| {
+        let spec = if is_site_order(name) { service(name, Harmless).again_after(10) } else { nothing(name, Harmless) };
+        Box::leak(Box::new(spec))
+    })
 }
 
 /// The action of a discovery image's task.
@@ -408,7 +427,7 @@ pub fn is_for_service(name: &str) -> bool {
     spec(name).is_some_and(|spec| spec.kind == Kind::Service)
 }
 
-/// Names of the actions that services do.
+/// Names of the actions that services do, without a site's own.
 pub fn service_action_names() -> impl Iterator<Item = &'static str> {
     of_arms().filter(|action| action.kind == Kind::Service).map(|action| action.name)
 }

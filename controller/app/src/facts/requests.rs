@@ -65,7 +65,11 @@ pub(super) fn instance(record: &HostRecord, found: &Findings<'_>, site: &rules::
     // A request from before the instance was a former tenant's.
     let is_requested = |kind| record.request(kind).is_some_and(|request| request.at >= instance.created_at);
     let custom_ipxe_requested = is_requested(RequestKind::CustomIpxe);
+    let open = [RequestKind::InstanceReboot, RequestKind::CustomIpxe].into_iter().filter(|kind| is_requested(*kind));
+    let requested_at =
+        open.filter_map(|kind| Some(record.request(kind)?.at)).chain(instance.deletion_requested_at).min();
     let facts = rules::Instance {
+        requested_at: requested_at.map(Timestamp::micros),
         reboot_requested: is_requested(RequestKind::InstanceReboot),
         present: true,
         tenant: instance.tenant.clone(),

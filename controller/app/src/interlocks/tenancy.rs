@@ -135,7 +135,9 @@ pub(crate) fn may_have_booted_for_tenant(record: &HostRecord) -> bool {
 
 /// Returns what the interlocks remember, as facts. `snapshot` has all other facts of the host.
 pub(crate) fn tenancy_facts(record: &HostRecord, snapshot: &Snapshot) -> rules::Tenancy {
-    let Some(instance) = &record.instance else { return rules::Tenancy::default() };
+    let noted = record.finding(&record.host.id, rules::Tenancy::former_tenant).filter(|_| snapshot.host.cleaning_due);
+    let former_tenant = noted.and_then(|finding| finding.value.as_str()).unwrap_or_default().to_owned();
+    let Some(instance) = &record.instance else { return rules::Tenancy { former_tenant, ..Default::default() } };
     let stored = Tenancy::for_host(record);
     let in_use = stored != Ok(None) || is_plainly_in_use(record);
     let mut consent = Consent::Nothing;
@@ -154,6 +156,7 @@ pub(crate) fn tenancy_facts(record: &HostRecord, snapshot: &Snapshot) -> rules::
         system_may_run: tenant_system::may_run(record),
         restarted: in_use || is_restarted,
         consent,
+        former_tenant,
     }
 }
 

@@ -7,7 +7,7 @@ use proto::{MachineId, MachineKind};
 use store::Author;
 
 use super::error::OpError;
-use crate::act::service_action_names;
+use crate::act::{is_site_order, lasting, service_action_names};
 
 /// The authenticated caller of an operation.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -47,7 +47,7 @@ pub enum Role {
 /// What a service may do.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct WorkScope {
-    /// Names of the actions whose work it may do.
+    /// Names of the actions whose work it may do. A site's own are here as patterns, because its rules can change.
     pub actions: BTreeSet<&'static str>,
     /// Whether it is also an observer.
     pub observes: bool,
@@ -58,17 +58,30 @@ impl WorkScope {
     #[must_use]
     pub fn matching(patterns: &[String]) -> Self {
         let is_named = |action: &&str| patterns.iter().any(|pattern| names_action(pattern, action));
-        Self { actions: service_action_names().filter(is_named).collect(), observes: false }
+        let of_site = patterns.iter().filter_map(|pattern| of_site_orders(pattern)).map(lasting);
+        Self { actions: service_action_names().filter(is_named).chain(of_site).collect(), observes: false }
+    }
+
+    fn includes(&self, action: &str) -> bool {
+        self.actions.iter().any(|pattern| names_action(pattern, action))
     }
 
     /// Refuses a pattern that names no work of services.
     pub fn check_pattern(pattern: &str) -> Result<(), String> {
         let known: Vec<&'static str> = service_action_names().collect();
-        if known.iter().any(|action| names_action(pattern, action)) {
+        if of_site_orders(pattern).is_some() || known.iter().any(|action| names_action(pattern, action)) {
             return Ok(());
         }
         Err(format!("is not work of services{}", types::did_you_mean(pattern, &known)))
     }
+}
+
+/// Returns a pattern for those of a site's own work orders that a pattern names, if it can name any.
+fn of_site_orders(pattern: &str) -> Option<&str> {
+    if is_site_order(pattern) {
+        return Some(pattern).filter(|pattern| *pattern != rules::SITE_ORDERS);
+    }
+    pattern.strip_suffix('*').filter(|start| rules::SITE_ORDERS.starts_with(start)).map(|_| "site.*")
 }
 
 fn names_action(pattern: &str, action: &str) -> bool {
@@ -266,7 +279,7 @@ impl Caller {
     pub(super) fn may_work_on(&self, action: &str, host: &MachineId) -> bool {
         match &self.role {
             Role::Anybody | Role::Operator | Role::Viewer => true,
-            Role::Service(scope) => scope.actions.contains(action),
+            Role::Service(scope) => scope.includes(action),
             Role::Machine(own) => own == host && action.starts_with("scout."),
             Role::Nobody | Role::Tenant | Role::OfTenant(_) | Role::Observer | Role::FabricAgent => false,
         }

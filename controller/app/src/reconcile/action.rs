@@ -1,5 +1,7 @@
 //! Runs one action of a decision, once per decision unless its result is unknown. For the evaluation alone.
 
+use std::time::Duration;
+
 use fleet::{ActionStatus, HostRecord};
 use rules::Action;
 use types::Timestamp;
@@ -115,7 +117,9 @@ impl ActionRunner<'_> {
 
     /// Offers the work to the services of the site. It stays open until one reports it.
     async fn hand_over(&self, journal: &Journal<'_>, spec: &ActionSpec) -> Result<(), ActionError> {
-        let limit = spec.limit.min(self.context.settings.work_limit);
+        let declared = self.context.rules.of(self.record).order_limit(spec.name);
+        let limit = declared.map_or(spec.limit, |seconds| Duration::from_secs(seconds.unsigned_abs()));
+        let limit = limit.min(self.context.settings.work_limit);
         let began = match journal.prior_run(Timestamp::now()) {
             PriorRun::Done => return Ok(()),
             PriorRun::Resting { error, next } => return Err(ActionError::Resting { error, next, may_pass: false }),

@@ -42,7 +42,7 @@ impl Move<'_> {
             life_after(&self.record.life, self.go, now);
         // A counter that these rules do not declare may be one that other rules keep for good.
         for (name, value) in &self.record.life.counters {
-            if !self.active.of(self.record).has_counter(name) {
+            if !self.active.of(self.record).has_counter(name) && !rules::is_step_progress(name) {
                 counters.insert(name.clone(), *value);
             }
         }

@@ -49,7 +49,7 @@ impl Default for ReconcileSettings {
             bmc_concurrency: 500,
             step_limit: Duration::from_secs(180),
             action_limit: Duration::from_secs(180),
-            work_limit: Duration::from_secs(86_400),
+            work_limit: Duration::from_secs(30 * 86_400),
             site: rules::Site::default(),
             decisions: None,
             firmware: Arc::default(),

@@ -9,6 +9,7 @@ use fleet::{HostRecord, Request, SiteCache, UpdateSlot};
 use proto::MachineId;
 use rules::RuleSet;
 use store::{DirtyHosts, Store, StoreError};
+use types::Timestamp;
 
 use super::free_share::FreeShare;
 use crate::rule_packs::{ActiveRules, RuleQueries};
@@ -47,7 +48,10 @@ impl UpdateSlots {
     ) -> Result<bool, StoreError> {
         let active = queries.rules();
         let host = &record.host.id;
-        if !lacks_slot(record, active) || !rules.state_reads(&record.life.state, FACT) {
+        if !lacks_slot(record, active)
+            || !rules.state_reads(&record.life.state, FACT)
+            || waits_at_step(record, rules, queries)
+        {
             self.forget(host);
             return Ok(false);
         }
@@ -110,6 +114,11 @@ impl UpdateSlots {
 /// Whether a host has an update that is due, and no slot for it.
 pub(super) fn lacks_slot(record: &HostRecord, active: &ActiveRules) -> bool {
     record.due_updates().next().is_some() && !record.holds_update_slot_with(active.of(record).purposes())
+}
+
+/// True if a site's step holds the host. It can do so for days, during which a slot would keep other updates waiting.
+fn waits_at_step(record: &HostRecord, rules: &RuleSet, queries: &RuleQueries) -> bool {
+    rules.has_site_steps() && rules.deciding_step(&queries.snapshot(record, Timestamp::now())).is_some()
 }
 
 /// True if periodic work has used up the free share since this host was offered its automatic update.

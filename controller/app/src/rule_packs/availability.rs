@@ -13,6 +13,9 @@ use crate::{
 /// Why a host that may still have data of its last tenant is refused.
 const UNCLEANED: &str = "it has not been cleaned since its last tenant";
 
+/// Why a host with the label `reserved` is refused, in whatever state the rules offer it.
+const RESERVED: &str = "it is reserved for another tenant";
+
 /// Whether a tenant can get a host.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Availability {
@@ -76,11 +79,24 @@ pub(super) fn availability(
         return Availability::Busy(unreadable.describe());
     }
     let blocker = blocker(rules, host, &snapshot, allow_unhealthy);
+    let is_reserved = is_reserved_against(host, tenant) && knows_reservations(rules);
     match (by_decisions(rules, snapshot, tenant, allow_unhealthy, PutOff::of(host)), blocker) {
+        (Availability::Free, _) if is_reserved => Availability::Unallocatable(Blocker::Rules(RESERVED.to_owned())),
         (Availability::Free, Some(blocker)) => Availability::Unallocatable(blocker),
         (_, Some(Blocker::Uncleaned)) => Availability::Busy(UNCLEANED.to_owned()),
         (by_rules, _) => by_rules,
     }
+}
+
+/// True if the host's label `reserved` names another tenant. Lists ask without a tenant, and show such a host as free.
+pub(crate) fn is_reserved_against(host: &HostRecord, tenant: &str) -> bool {
+    let reserved_for = host.host.value_of("reserved").unwrap_or_default();
+    !tenant.is_empty() && !reserved_for.is_empty() && reserved_for != tenant
+}
+
+/// False for rules from before the label `reserved` had a meaning. Their site may use it for something else.
+fn knows_reservations(rules: &RuleSet) -> bool {
+    rules.sources().values().any(|text| text.contains("reserved_for"))
 }
 
 /// Why a host that is free cannot be allocated. This runs with each decision, so it asks the rules for their decisions
@@ -153,7 +169,23 @@ fn blocker(rules: &RuleSet, host: &HostRecord, snapshot: &Snapshot, allow_unheal
         let alert = unclean_port(rules, snapshot).or(unproven)?;
         Some(Blocker::Alert(Box::new(alert), rules.purposes().name_to_raise(Purpose::OutOfService).to_owned()))
     });
-    alert.or_else(|| host.lacks_primary_dpu().then_some(Blocker::NoPrimaryDpu))
+    let blocker = alert.or_else(|| open_site_work(rules, host));
+    blocker.or_else(|| host.lacks_primary_dpu().then_some(Blocker::NoPrimaryDpu))
+}
+
+/// Returns an open work order of the site that could harm a tenant. If the rules no longer declare an order, its impact
+/// is unknown, so it counts once a service has taken it.
+fn open_site_work(rules: &RuleSet, host: &HostRecord) -> Option<Blocker> {
+    let could_harm = |order: &&fleet::WorkOrder| {
+        if rules.actions().any(|declared| declared == order.line.name) {
+            rules.declared_impact(&order.line.name) != rules::Impact::Harmless
+        } else {
+            order.lease.is_some()
+        }
+    };
+    let of_site = |order: &&fleet::WorkOrder| order.line.name.starts_with(rules::SITE_ORDERS);
+    let name = &host.work.iter().filter(of_site).find(could_harm)?.line.name;
+    Some(Blocker::Rules(format!("the work order `{name}` is still open")))
 }
 
 /// Returns the alert of a host whose new firmware may not work. It also applies under rules that do not raise it.

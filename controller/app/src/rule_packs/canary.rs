@@ -68,6 +68,7 @@ impl RulePacks {
             1..=MAX_HOSTS => {}
             count => return Err(CanaryError::TooManyHosts(count)),
         }
+        let proposal = Proposal { files: super::layers::completed(proposal.files), ..proposal };
         let (mut verdict, rules) = self.judge(&proposal).await?;
         self.note_offer(author, &verdict, rules.as_ref());
         if verdict.hash == choice.active.hash() {

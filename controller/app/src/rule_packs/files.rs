@@ -7,7 +7,7 @@ use rules::{LoadError, LoadOptions, RuleSet, read_pack_files};
 use sha2::{Digest as _, Sha256};
 use store::PackFile;
 
-use super::draw::draw_faults;
+use super::{draw::draw_faults, layers::with_shipped_layer, test_run::TestRun};
 use crate::act;
 
 /// A rule pack cannot be read.
@@ -49,9 +49,12 @@ const TESTS: &str = "tests/";
 
 /// Loads and checks a pack; it may only name actions and arguments that the controller has. Errors are formatted.
 pub(super) fn compile(files: &[PackFile], options: &LoadOptions) -> Result<RuleSet, Vec<String>> {
-    let scripts = files.iter().filter(|file| file.path.ends_with(".rhai"));
-    let scripts = scripts.map(|file| (file.path.clone(), file.text.clone()));
-    rules::load_files(scripts, options).map_err(|faults| draw_faults(&faults, false))
+    load(files.to_vec(), options).map_err(|faults| draw_faults(&faults, false))
+}
+
+fn load(files: Vec<PackFile>, options: &LoadOptions) -> Result<RuleSet, LoadError> {
+    let scripts = with_shipped_layer(files)?.into_iter().filter(|file| file.path.ends_with(".rhai"));
+    rules::load_files(scripts.map(|file| (file.path, file.text)), options)
 }
 
 /// Runs the tests of a pack that was `loaded` with these `options`, and returns the failures. The tests use the pack's own
@@ -70,7 +73,7 @@ fn failures_under(rules: &RuleSet, files: &[PackFile]) -> Vec<String> {
     let is_test =
         |path: &str| path.strip_prefix(TESTS).is_some_and(|name| !name.contains('/') && name.ends_with(".yaml"));
     let tests = files.iter().filter(|file| is_test(&file.path));
-    let result = rules.run_tests(tests.map(|file| (file.path.as_str(), file.text.as_str())));
+    let result = TestRun::of(rules, &Vec::from_iter(tests.map(|file| (file.path.as_str(), file.text.as_str())))).result;
     let failed = result.cases.into_iter().filter_map(|case| Some((case.file, case.name, case.failure?)));
     failed.map(|(file, name, failure)| format!("{file}: {name}: {failure}")).collect()
 }
@@ -84,13 +87,13 @@ pub fn load_pack_dir(dir: &Path, colours: bool) -> Result<RuleSet, Vec<String>> 
     load_pack_files(files).map_err(|faults| draw_faults(&faults, colours))
 }
 
-/// Loads and checks a pack from its files; it may only name actions that this controller has.
+/// Loads and checks a pack from its files, or from those of a site's directory. It may only name actions that this
+/// controller has, and the site's own work orders.
 ///
 /// # Errors
 /// All errors of the pack.
 pub fn load_pack_files(files: Vec<PackFile>) -> Result<RuleSet, LoadError> {
-    let scripts = files.into_iter().filter(|file| file.path.ends_with(".rhai"));
-    rules::load_files(scripts.map(|file| (file.path, file.text)), &with_actions(LoadOptions::default()))
+    load(files, &with_actions(LoadOptions::default()))
 }
 
 /// Tells the tests of a pack from others. The pack's hash covers only its rules.

@@ -21,6 +21,7 @@ mod files;
 mod first_release;
 mod handle;
 mod last_offer;
+mod layers;
 mod meanings;
 mod merge;
 mod offload;
@@ -35,8 +36,10 @@ mod settings_preview;
 mod shadow;
 mod share;
 mod shipped;
+mod split;
 mod start;
 mod switch;
+mod test_run;
 mod touched;
 mod views;
 mod watch;
@@ -57,6 +60,7 @@ use self::{
 };
 
 pub use active_rules::{ActiveRules, Offers};
+pub(crate) use availability::is_reserved_against;
 pub use availability::{Availability, Blocker, unallocatable};
 pub use baseline::Baseline;
 pub(crate) use canary::CanaryError;
@@ -70,6 +74,7 @@ pub use files::{PackReadError, load_pack_dir, load_pack_files, read_pack_dir, te
 pub use first_release::turn_unset_switches_off;
 pub use handle::{RulePacks, RuleSettings};
 pub use last_offer::LastOffer;
+pub use layers::{is_shipped_layer, with_shipped_layer};
 pub use merge::{FileMerge, MergeOutcome};
 pub use proofs::{NO_LONGER_PROVED, Proofs, compare_packs};
 pub use proposal::{Proposal, Verdict};
@@ -79,8 +84,10 @@ pub(crate) use replay::ReplayError;
 pub use replay::Replayed;
 pub use running_canary::{CanaryHost, CanaryProgress};
 pub use settings_preview::{SettingsPreview, failing_settings};
-pub use shipped::{ShippedPack, missing_corrections};
+pub use shipped::{ShippedPack, extension_of, missing_corrections};
+pub use split::site_directory_of;
 pub use start::{RulePackError, prove_for_start};
+pub use test_run::TestRun;
 pub(crate) use touched::POLL_TIMEOUT;
 
 impl RulePacks {
@@ -111,7 +118,7 @@ impl RulePacks {
         let files = match self.settings.dir.clone() {
             Some(dir) => {
                 let read = offload_for(TIMEOUT, "reading the rules", move || {
-                    read_pack_dir(&dir).map_err(|error| error.to_string())
+                    read_pack_dir(&dir).map(layers::completed).map_err(|error| error.to_string())
                 });
                 read.await.and_then(|read| read)
             }
@@ -146,8 +153,8 @@ impl RulePacks {
 
     /// The same on behalf of an author, who has to wait for the end of a pause.
     pub(crate) async fn apply_as(&self, author: Option<&Author>, proposal: Proposal) -> Result<Verdict, StoreError> {
-        let proposal =
-            Proposal { files: first_release::successor(&proposal.files).unwrap_or(proposal.files), ..proposal };
+        let files = first_release::successor(&proposal.files).unwrap_or(proposal.files);
+        let proposal = Proposal { files: layers::completed(files), ..proposal };
         let turn = self.turn().await?;
         if proposal.dry_run {
             drop(turn);

@@ -105,10 +105,10 @@ impl Proofs {
         let harm = proof.harm;
         let against = format!("and an interlock would hold it: \"{}\" ({}) is violated", harm.never(), harm.name());
         if let Some(site) = inheritance.new_sites(proof).first() {
-            let words = Words { rules, violation: &site.violation, against, advice: harm.hint() };
+            let words = Words { rules, violation: &site.violation, against, advice: harm.hint(), invariant: None };
             self.faults.push(words.fault(inheritance));
         } else if let Some(site) = proof.sites.first() {
-            let words = Words { rules, violation: &site.violation, against, advice: harm.hint() };
+            let words = Words { rules, violation: &site.violation, against, advice: harm.hint(), invariant: None };
             self.tolerated.push(words.warning("interlock", inheritance));
         } else if let Some(why) = proof.doubts.first() {
             let message = format!("the interlocks' condition \"{}\" is undecided: {why}", harm.never());
@@ -121,7 +121,8 @@ impl Proofs {
         match &proof.verdict {
             Verdict::Violated(violation) => {
                 let against = format!("against never(\"{}\") at {}, which is violated", proof.never, proof.at);
-                let words = Words { rules, violation, against, advice: "correct the rule, or the invariant" };
+                let advice = "correct the rule, or the invariant";
+                let words = Words { rules, violation, against, advice, invariant: Some(&proof.at) };
                 match &inheritance.new_violation(proof, violation) {
                     Some(violation) => self.faults.push(Words { violation, ..words }.fault(inheritance)),
                     None => self.tolerated.push(words.warning("violated-before", inheritance)),
@@ -154,6 +155,8 @@ struct Words<'a> {
     /// Names what is violated, as the end of a sentence.
     against: String,
     advice: &'a str,
+    /// The place of the invariant, unless the violation is of an interlock's condition.
+    invariant: Option<&'a Place>,
 }
 
 impl Words<'_> {
@@ -162,7 +165,7 @@ impl Words<'_> {
         let hint = format!(
             "{}\nthe way there:\n{}\nsuch a host, as a test of what the rules do now:\n{}",
             self.advice,
-            self.violation.way_in_words(self.rules, unedited),
+            self.violation.compared_with(unedited).way_in_words(self.rules, unedited),
             self.violation.test
         );
         self.at_edited_line(unedited, "violated", hint)
@@ -176,7 +179,15 @@ impl Words<'_> {
 
     fn at_edited_line(&self, unedited: &RuleSet, check: &'static str, hint: String) -> Diagnostic {
         let Violation { what, by, .. } = self.violation;
-        let place = self.violation.edited_place(self.rules, unedited);
+        let violation = self.violation.compared_with(unedited);
+        if let Some(invariant) = self.invariant
+            && unedited.hash() != self.rules.hash()
+            && !violation.needs_edit(self.rules, unedited)
+        {
+            let message = format!("without any edit, {by} can {what}, {}", self.against);
+            return Diagnostic { place: invariant.clone(), check, message, hint };
+        }
+        let place = violation.edited_place(self.rules, unedited);
         let deed = if place == *by { format!("this can {what}") } else { format!("this lets {by} {what}") };
         Diagnostic { place, check, message: format!("{deed}, {}", self.against), hint }
     }

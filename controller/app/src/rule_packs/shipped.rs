@@ -1,10 +1,10 @@
-//! The rule packs that are built in: today's shipped one, and that of each release. An operator's pack is an edited copy
-//! of one of them, and does not say of which.
+//! The rule packs that are built in: today's shipped one, and that of each release. A site's directory names the one that
+//! it extends. A whole pack is an edited copy of one of them, and does not say of which.
 
 use std::collections::BTreeSet;
 
 use include_dir::{Dir, include_dir};
-use rules::RuleSet;
+use rules::{RuleSet, extended_release};
 use store::PackFile;
 
 use super::{
@@ -22,6 +22,9 @@ static RELEASED: Dir<'_> = include_dir!("$CARGO_MANIFEST_DIR/../../rules/release
 pub struct ShippedPack(&'static Dir<'static>);
 
 impl ShippedPack {
+    /// The number of the release that this build belongs to.
+    pub const CURRENT_RELEASE: &str = env!("CARGO_PKG_VERSION");
+
     /// The pack of this build.
     #[must_use]
     pub fn current() -> Self {
@@ -42,6 +45,7 @@ impl ShippedPack {
             "0.3.0" => "561a43b1",
             "0.4.0" => "e88c0f99",
             "0.5.0" => "5360ecfc",
+            Self::CURRENT_RELEASE => return Some(Self::current()),
             commit => commit,
         };
         Self::released().find(|pack| pack.release() == Some(commit))
@@ -73,7 +77,7 @@ impl ShippedPack {
         early.any(|pack| pack.release() == self.release())
     }
 
-    fn scripts(self) -> Vec<PackFile> {
+    pub(super) fn scripts(self) -> Vec<PackFile> {
         self.files().into_iter().filter(|file| is_script(&file.path)).collect()
     }
 
@@ -128,9 +132,25 @@ impl ShippedPack {
     }
 }
 
+/// Returns the release that a site's directory extends, with the file that says so. A whole pack has none.
+#[must_use]
+pub fn extension_of(files: &[PackFile]) -> Option<(&PackFile, &str)> {
+    let scripts = files.iter().filter(|file| is_script(&file.path));
+    scripts.into_iter().find_map(|file| Some((file, extended_release(&file.text)?)))
+}
+
 /// Says which corrections of the shipped rules a pack lacks, if any.
 #[must_use]
 pub fn missing_corrections(files: &[PackFile]) -> Option<String> {
+    if let Some((_, release)) = extension_of(files) {
+        // Only an earlier release has a frozen pack.
+        ShippedPack::of_release(release)?.release()?;
+        return Some(format!(
+            "these rules extend release {release}, and lack the corrections since: `sitectl rules upgrade DIR` moves a \
+             site's directory to {}",
+            ShippedPack::CURRENT_RELEASE
+        ));
+    }
     let origin = ShippedPack::origin_of(files)?;
     let (release, mut merged) = (origin.release()?, origin.upgrade(files));
     merged.retain(|file| is_script(&file.path));

@@ -15,6 +15,7 @@ use super::{
     first_release,
     handle::{KNOWN_USES, RulePacks, RuleSettings},
     keep,
+    layers::completed,
     offload::offload_for,
     proofs::Proofs,
     proposal::{Proposal, lacking, stranded_by},
@@ -245,7 +246,7 @@ type Loaded = (RuleSet, Vec<PackFile>);
 /// Returns true if a directory has exactly the files of a stored pack.
 fn is_same_pack(dir: Option<&Path>, stored: Option<&StoredPack>) -> bool {
     let (Some(dir), Some(stored)) = (dir, stored) else { return false };
-    read_pack_dir(dir).is_ok_and(|files| files == stored.files)
+    read_pack_dir(dir).is_ok_and(|files| completed(files) == stored.files)
 }
 
 /// Loads the last active pack.
@@ -334,7 +335,7 @@ pub fn prove_for_start(
 
 /// Loads a pack, or that which has taken its place. Errors are formatted, and say if an upgrade of the pack is due.
 fn load(files: Vec<PackFile>, options: &LoadOptions) -> Result<Loaded, String> {
-    let files = first_release::successor(&files).unwrap_or(files);
+    let files = completed(first_release::successor(&files).unwrap_or(files));
     match compile(&files, options) {
         Ok(rules) => Ok((rules, files)),
         Err(faults) => Err(Vec::from_iter(faults.into_iter().chain(missing_corrections(&files))).join("\n\n")),

@@ -11,5 +11,6 @@ use rules::RuleSet;
 pub fn lasting_counters(life: &LifecycleState, rules: &RuleSet) -> BTreeMap<String, i64> {
     let mut counters = life.counters.clone();
     counters.retain(|name, _| !rules.has_counter(name) || rules.lasting_counters().any(|lasting| lasting == name));
+    counters.retain(|name, _| !rules::is_step_progress(name));
     counters
 }

@@ -65,6 +65,9 @@ impl Check {
                 format!("{dir}: {states} states, {arms} arms, {gates} gates, no fault{doubt}"),
                 format!("hash {}", rules.hash()),
             ];
+            if let Some(release) = rules.sources().values().find_map(|text| rules::extended_release(text)) {
+                lines.push(format!("extends the shipped rules of release {release}"));
+            }
             if !proofs.own.is_empty() {
                 let proved = proofs.own.iter().filter(|proof| proof.verdict == Verdict::Proved).count();
                 lines.push(format!("{proved} of {} invariants are proved", proofs.own.len()));

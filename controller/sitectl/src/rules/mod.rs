@@ -10,6 +10,7 @@ mod explain;
 mod fmt;
 mod graph;
 mod lsp;
+mod new;
 mod pack;
 mod proving;
 mod replay;
@@ -29,6 +30,9 @@ use crate::{
 
 #[derive(clap::Subcommand)]
 pub(crate) enum RulesCommand {
+    /// Writes a directory for the site's own rules, which extend the shipped ones
+    #[command(after_help = "Example:\n  sitectl rules new my-rules")]
+    New(new::New),
     /// Checks a pack; shows every error with its source line
     #[command(after_help = "Example:\n  sitectl rules check my-rules")]
     Check(check::Check),
@@ -66,7 +70,7 @@ pub(crate) enum RulesCommand {
     /// Formats the files of a pack
     #[command(after_help = "Example:\n  sitectl rules fmt my-rules --check")]
     Fmt(fmt::Fmt),
-    /// Merges the changes of the shipped rules into an edited copy, and runs its tests and proofs
+    /// Moves a site's directory or an edited pack to this release's rules, and runs its tests and proofs
     #[command(after_help = "Example:\n  sitectl rules upgrade my-rules")]
     Upgrade(upgrade::Upgrade),
     /// A language server for editors, on standard input and output
@@ -79,7 +83,7 @@ pub(crate) enum RulesCommand {
     /// Prints the files of the active or an earlier pack, or a location in one of them
     #[command(after_help = "Example:\n  sitectl rules show")]
     Show(stored::Show),
-    /// Writes the active pack to a directory, to be changed and applied
+    /// Writes the active rules to a directory, to be changed and applied; of a site's directory, only the site's files
     #[command(after_help = "Example:\n  sitectl rules pull my-rules")]
     Pull(stored::Pull),
     /// Evaluates a pack for all hosts and activates it
@@ -104,6 +108,7 @@ pub(crate) enum RulesCommand {
 
 pub(crate) async fn run(command: RulesCommand, controller: &ControllerArgs, format: Format) -> Result<String, Failure> {
     match command {
+        RulesCommand::New(new) => new.run(format),
         RulesCommand::Check(check) => check.run(format),
         RulesCommand::Test(test) => test.run(controller, format).await,
         RulesCommand::Facts { part } => facts(&part, format),

@@ -24,7 +24,7 @@ pub(crate) struct Pack {
     dir: Option<PathBuf>,
 }
 
-fn has_rules(dir: &Path) -> bool {
+pub(super) fn has_rules(dir: &Path) -> bool {
     let mut files = fs::read_dir(dir).into_iter().flatten().flatten();
     files.any(|file| file.path().extension().is_some_and(|extension| extension == "rhai"))
 }
@@ -45,7 +45,8 @@ impl Pack {
     /// Its directory, for a command that makes no sense for the built-in pack.
     pub(super) fn own_dir(&self) -> Result<&Path, Failure> {
         self.dir().ok_or_else(|| {
-            let how = "`sitectl rules pull DIR` writes the site's rules to one, `sitectl init DIR` the built-in ones";
+            let how =
+                "`sitectl rules pull DIR` writes the site's rules to one, `sitectl rules new DIR` begins your own";
             Failure::Usage(format!("there are no rules here: name their directory. {how}"))
         })
     }

@@ -60,7 +60,8 @@ impl Show {
             return format.answer(&pack, |pack| format!("rules {}\n\n{files}", pack.hash));
         };
         let (path, line) = place.split_once(':').map_or((&*place, None), |(path, line)| (path, Some(line)));
-        let file = pack.files.iter().find(|file| file.path == path).ok_or_else(|| {
+        let named = |path: &str| pack.files.iter().find(|file| file.path == path);
+        let file = named(path).or_else(|| named(&format!("{}{path}", rules::SHIPPED_DIR))).ok_or_else(|| {
             let known: Vec<&str> = pack.files.iter().map(|file| file.path.as_str()).collect();
             Failure::NotFound(format!(
                 "rules {:.12} have no file `{path}`{}",
@@ -99,10 +100,11 @@ impl Pull {
         if fs::read_dir(&self.dir).is_ok_and(|mut entries| entries.next().is_some()) {
             return Err(Failure::Usage(format!("{dir} is not empty: pull into a new directory")));
         }
-        let pack = match &self.config {
+        let mut pack = match &self.config {
             Some(config) => read_active(config).await?,
             None => fetch(&mut controller.connect().await?, "").await?,
         };
+        pack.files.retain(|file| !app::rule_packs::is_shipped_layer(&file.path));
         // Whoever applied the pack has chosen the paths.
         if let Some(file) = pack.files.iter().find(|file| !is_within_pack(&file.path)) {
             return Err(Failure::Refused(format!("the pack has a file `{}`, which is not safe to write", file.path)));

@@ -7,7 +7,7 @@ use std::{
     time::Duration,
 };
 
-use app::Proofs;
+use app::{Proofs, rule_packs::TestRun};
 use proto::site::HostRef;
 use rules::{CaseResult, Diagnostic, Snapshot, SuiteResult};
 
@@ -46,6 +46,9 @@ pub(crate) struct Test {
 struct Report<'a> {
     #[serde(flatten)]
     tests: &'a SuiteResult,
+    /// The shipped cases that the site's rules decide otherwise.
+    #[serde(skip_serializing_if = "<[_]>::is_empty")]
+    notes: &'a [CaseResult],
     #[serde(skip_serializing_if = "<[_]>::is_empty")]
     faults: &'a [Diagnostic],
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -84,16 +87,23 @@ impl Test {
         if self.pack.dir().is_none() {
             let _ = writeln!(io::stderr(), "there are no rules here, so the built-in pack is tested");
         }
-        let mut result = rules.run_tests(files.iter().map(|(name, text)| (name.as_str(), text.as_str())));
+        let mut run =
+            TestRun::of(&rules, &Vec::from_iter(files.iter().map(|(name, text)| (name.as_str(), text.as_str()))));
+        if self.filter.is_none() {
+            run = run.with_shipped_cases(&rules);
+        }
+        let TestRun { mut result, mut notes, .. } = run;
         if let Some(filter) = &self.filter {
             let part = filter.to_lowercase();
             // A file that cannot be read has no names, and may have the case that is meant.
-            result.cases.retain(|case| {
+            let is_meant = |case: &CaseResult| {
                 format!("{}: {}", case.file, case.name).to_lowercase().contains(&part)
                     || (case.name.is_empty() && case.failure.is_some())
-            });
+            };
+            result.cases.retain(is_meant);
+            notes.retain(is_meant);
             result.untested.clear();
-            if result.cases.is_empty() {
+            if result.cases.is_empty() && notes.is_empty() {
                 return Err(Failure::NotFound(format!("no case has `{filter}` in its name or that of its file")));
             }
         }
@@ -111,11 +121,15 @@ impl Test {
                 let cases = result.cases.iter().cloned().chain(untested).chain(faults.iter().map(failed_case));
                 test_report::junit(&cases.collect::<Vec<_>>())
             }
-            _ => format.answer(&Report { tests: &result, faults: &faults, warnings: proofs.unproved() }, |_| {
-                let mut paragraphs = vec![test_report::text(&result, self.filter.is_some())];
-                paragraphs.extend(self.proving.findings(&rules, &proofs));
-                paragraphs.join("\n\n")
-            })?,
+            _ => format.answer(
+                &Report { tests: &result, notes: &notes, faults: &faults, warnings: proofs.unproved() },
+                |_| {
+                    let mut paragraphs = Vec::from_iter(test_report::notes(&notes));
+                    paragraphs.push(test_report::text(&result, self.filter.is_some()));
+                    paragraphs.extend(self.proving.findings(&rules, &proofs));
+                    paragraphs.join("\n\n")
+                },
+            )?,
         };
         if result.passed() && faults.is_empty() && (result.untested.is_empty() || !self.covered) {
             return Ok(text);

@@ -45,6 +45,24 @@ pub(super) fn text(result: &SuiteResult, is_filtered: bool) -> String {
     lines.join("\n")
 }
 
+/// Says how many shipped cases each arm now decides otherwise, with one of them as an example.
+pub(super) fn notes(cases: &[CaseResult]) -> Option<String> {
+    let mut by_arm: BTreeMap<&str, Vec<&CaseResult>> = BTreeMap::new();
+    for case in cases {
+        by_arm.entry(case.decided_by.as_deref().unwrap_or("your rules")).or_default().push(case);
+    }
+    let line = |(arm, cases): (&str, Vec<&CaseResult>)| {
+        let count = if cases.len() == 1 {
+            "1 shipped case is".to_owned()
+        } else {
+            format!("{} shipped cases are", cases.len())
+        };
+        Some(format!("note: {count} now decided otherwise, by {arm}, such as \"{}\"", one_line(&cases.first()?.name)))
+    };
+    let lines: Vec<String> = by_arm.into_iter().filter_map(line).collect();
+    if lines.is_empty() { None } else { Some(lines.join("\n")) }
+}
+
 /// One suite for each file.
 pub(super) fn junit(cases: &[CaseResult]) -> String {
     let counts = |cases: &[CaseResult]| {

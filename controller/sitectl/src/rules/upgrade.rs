@@ -1,4 +1,4 @@
-//! `sitectl rules upgrade`: merges the corrections of the shipped rules into an operator's edited copy of them.
+//! `sitectl rules upgrade`: moves a site's directory to this release's rules, or merges their corrections into a whole pack.
 
 use std::{
     collections::BTreeMap,
@@ -7,7 +7,10 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use app::{FileMerge, MergeOutcome, ShippedPack};
+use app::{
+    FileMerge, MergeOutcome, ShippedPack,
+    rule_packs::{TestRun, extension_of, site_directory_of},
+};
 use atomic_write_file::AtomicWriteFile;
 use serde::Serialize;
 use store::PackFile;
@@ -22,6 +25,9 @@ pub(crate) struct Upgrade {
     /// Release whose shipped rules the pack is based on, such as 0.3.0 [default: the closest match]
     #[arg(long, value_name = "RELEASE")]
     from: Option<String>,
+    /// Turns a whole pack into a site's directory, or names the edits that prevent that
+    #[arg(long)]
+    to_site_directory: bool,
     /// Only show what would change
     #[arg(long)]
     dry_run: bool,
@@ -36,6 +42,8 @@ type Files = BTreeMap<String, String>;
 struct Report {
     /// The release that the pack was made from; none if it is this build.
     from: Option<&'static str>,
+    /// The files are a site's directory afterwards.
+    is_site_directory: bool,
     /// Files that are changed, added or removed.
     changed: Vec<String>,
     /// What the operator has to decide.
@@ -57,11 +65,11 @@ impl Upgrade {
         if let Some(PackFile { path, .. }) = own.iter().find(|file| has_markers(&file.text)) {
             return Err(Failure::Refused(format!("{dir}/{path} still has conflict markers: resolve them first")));
         }
-        let origin = self.origin(&own)?;
-        let before: Files = own.iter().map(|file| (file.path.clone(), file.text.clone())).collect();
-        let (after, conflicts) = merged(before.clone(), origin.upgrade(&own));
-        let kept_functions = origin.kept_functions(&pack_files(&after));
-        let mut report = Report { from: origin.release(), conflicts, kept_functions, ..Report::default() };
+        let before = by_path(own.clone());
+        let (after, mut report) = match extension_of(&own) {
+            Some((_, release)) => self.move_directory(&before, release)?,
+            None => self.upgrade_pack(&own)?,
+        };
         let removed = before.keys().filter(|path| !after.contains_key(*path));
         for path in after.keys().chain(removed).filter(|path| before.get(*path) != after.get(*path)) {
             report.changed.push(path.clone());
@@ -86,6 +94,50 @@ impl Upgrade {
         if report.passed { Ok(text) } else { Err(Failure::Found(text)) }
     }
 
+    /// Returns a site's files with this release in their `extends` lines. Nothing else of them changes.
+    fn move_directory(&self, files: &Files, release: &str) -> Result<(Files, Report), Failure> {
+        let dir = self.dir.display();
+        if self.from.is_some() {
+            return Err(Failure::Usage(format!("--from is for whole packs: {dir} says that it extends {release}")));
+        }
+        let current = ShippedPack::CURRENT_RELEASE;
+        let origin = ShippedPack::of_release(release).ok_or_else(|| {
+            Failure::Refused(format!(
+                "{dir} extends release `{release}`, which this sitectl of {current} does not know"
+            ))
+        })?;
+        let moved_line = |line: &str| match rules::extended_release(line) {
+            Some(former) => line.replacen(&format!("\"{former}\""), &format!("\"{current}\""), 1),
+            None => line.to_owned(),
+        };
+        let mut moved = files.clone();
+        for (_, text) in moved.iter_mut().filter(|(path, _)| path.ends_with(".rhai")) {
+            *text = text.split_inclusive('\n').map(moved_line).collect();
+        }
+        Ok((moved, Report { from: origin.release(), is_site_directory: true, ..Report::default() }))
+    }
+
+    /// Returns a whole pack with the corrections of this release, as a site's directory if that is asked for.
+    fn upgrade_pack(&self, own: &[PackFile]) -> Result<(Files, Report), Failure> {
+        let origin = self.origin(own)?;
+        let (merged, conflicts) = merged(by_path(own.to_vec()), origin.upgrade(own));
+        let kept_functions = origin.kept_functions(&pack_files(&merged));
+        let report = Report { from: origin.release(), conflicts, kept_functions, ..Report::default() };
+        if !self.to_site_directory {
+            return Ok((merged, report));
+        }
+        let split = match report.conflicts.as_slice() {
+            [] => site_directory_of(&pack_files(&merged)),
+            conflicts => Err(conflicts.iter().map(|conflict| first_upgrade(conflict)).collect()),
+        };
+        let files = split.map_err(|obstacles| {
+            let dir = self.dir.display();
+            let edits = obstacles.join("\n  ");
+            Failure::Refused(format!("{dir} cannot become a site's directory, and is unchanged:\n  {edits}"))
+        })?;
+        Ok((by_path(files), Report { is_site_directory: true, ..report }))
+    }
+
     fn origin(&self, own: &[PackFile]) -> Result<ShippedPack, Failure> {
         let releases = Vec::from_iter(ShippedPack::released().filter_map(ShippedPack::release)).join(", ");
         match &self.from {
@@ -103,8 +155,15 @@ impl Upgrade {
 
     fn text(&self, report: &Report) -> String {
         let dir = self.dir.display();
-        let mut lines = Vec::new();
+        let release = ShippedPack::CURRENT_RELEASE;
+        let verdict = if report.passed { "passes its tests and proofs" } else { "NEEDS CORRECTIONS" };
+        let mut lines = vec![format!("{dir} {verdict} with the rules of release {release}")];
         match report.from.filter(|_| !report.changed.is_empty() || !report.conflicts.is_empty()) {
+            _ if report.is_site_directory => lines.push(match (report.changed.is_empty(), self.dry_run) {
+                (true, _) => format!("{dir} is up to date: it extends release {release}"),
+                (false, true) => format!("{dir} would have only the site's files, and extend release {release}"),
+                (false, false) => format!("{dir} has only the site's files, and now extends release {release}"),
+            }),
             Some(release) => {
                 let verb = if self.dry_run { "would change" } else { "changed" };
                 let count = report.changed.len();
@@ -157,6 +216,18 @@ fn merged(mut files: Files, merges: Vec<FileMerge>) -> (Files, Vec<String>) {
     (files, conflicts)
 }
 
+/// Words a conflict of the merge as an obstacle, for a pack that has not been written.
+fn first_upgrade(conflict: &str) -> String {
+    let path = conflict.split(':').next().unwrap_or_default();
+    format!(
+        "{path}: your edit conflicts with this release; upgrade without --to-site-directory, and resolve that first"
+    )
+}
+
+fn by_path(files: Vec<PackFile>) -> Files {
+    files.into_iter().map(|file| (file.path, file.text)).collect()
+}
+
 fn pack_files(files: &Files) -> Vec<PackFile> {
     files.iter().map(|(path, text)| PackFile { path: path.clone(), text: text.clone() }).collect()
 }
@@ -178,10 +249,12 @@ fn test(files: &Files, proving: &Proving) -> Result<(bool, String), Failure> {
         Err(faults) => Ok((false, app::draw_faults(&faults, false).join("\n\n"))),
         Ok(rules) => {
             let tests = files.iter().filter(|(path, _)| path.starts_with("tests/"));
-            let result = rules.run_tests(tests.map(|(path, text)| (path.as_str(), text.as_str())));
+            let tests = Vec::from_iter(tests.map(|(path, text)| (path.as_str(), text.as_str())));
+            let TestRun { result, notes, .. } = TestRun::of(&rules, &tests);
             let proofs = proving.prove_unless_shipped(&rules)?;
             let passed = result.cases.iter().all(|case| case.failure.is_none()) && proofs.check(&rules).is_ok();
-            let mut paragraphs = vec![test_report::text(&result, true)];
+            let mut paragraphs = Vec::from_iter(test_report::notes(&notes));
+            paragraphs.push(test_report::text(&result, true));
             paragraphs.extend(proving.findings(&rules, &proofs));
             Ok((passed, paragraphs.join("\n\n")))
         }
@@ -220,7 +293,8 @@ mod tests {
     }
 
     fn upgrade(dir: &Path, dry_run: bool) -> Result<String, String> {
-        let upgrade = Upgrade { dir: dir.to_owned(), from: None, dry_run, proving: Proving::default() };
+        let upgrade =
+            Upgrade { dir: dir.to_owned(), from: None, to_site_directory: false, dry_run, proving: Proving::default() };
         upgrade.run(Format::Table).map_err(|failure| failure.to_string())
     }
 

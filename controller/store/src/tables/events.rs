@@ -37,6 +37,7 @@ impl Tx {
         if event.kind == EventKind::Cleaned && !event.says_failed() {
             self.remove_finding(machine, rules::Host::cleaning_due).await?;
             self.remove_finding(machine, rules::Host::is_new).await?;
+            self.remove_finding(machine, rules::Tenancy::former_tenant).await?;
         }
         Ok(())
     }

@@ -159,6 +159,8 @@ impl Tx {
         self.release_addresses(&id.to_string()).await?;
         let instance = self.instance(id).await?.ok_or_else(|| StoreError::missing("instance", id))?;
         self.put_finding(&instance.host, &Finding::new(rules::Host::cleaning_due, true, Timestamp::now())).await?;
+        let former_tenant = Finding::new(rules::Tenancy::former_tenant, instance.tenant.as_str(), Timestamp::now());
+        self.put_finding(&instance.host, &former_tenant).await?;
         for identity in fleet::boot::BootRecord::UNTIL_RELEASE {
             self.remove_finding(&instance.host, identity).await?;
         }

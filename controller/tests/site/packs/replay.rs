@@ -152,10 +152,7 @@ async fn the_commands_say_what_changes_and_count_tenants_apart() {
     let text = run("rules apply careless --dry-run", 0).await;
     let (for_any, rest): (Vec<_>, Vec<_>) = text.split("\n\n").partition(|part| part.starts_with("For any host:"));
     assert_eq!(rest.join("\n\n"), expected);
-    assert!(
-        for_any[0].contains("can now boot discovery: Ready, Rented, Parked; tenants' hosts are among them"),
-        "{text}"
-    );
+    assert!(for_any[0].contains("can now boot discovery: Ready, Rented, Parked"), "{text}");
     let text = run("rules replay --against careless", 0).await;
     assert!(text.contains("\n1 of 1 tenants' hosts would have been decided differently\n"), "{text}");
     run("rules apply careless --canary --selector name --for 1h --yes --force", 0).await;

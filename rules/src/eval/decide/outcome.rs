@@ -190,7 +190,7 @@ pub(crate) fn kept<T: Clone>(values: &BTreeMap<String, T>, rules: &[Retained], t
 }
 
 /// The counters after an arm's resets and increments.
-pub(super) fn counted(mut counters: BTreeMap<String, i64>, arm: &Arm) -> BTreeMap<String, i64> {
+pub(crate) fn counted(mut counters: BTreeMap<String, i64>, arm: &Arm) -> BTreeMap<String, i64> {
     for counter in &arm.resets {
         counters.remove(&**counter);
     }

@@ -61,10 +61,14 @@ area! {
     raw {
         /// When an unfinished installation began, or its installer last reported.
         installer_heard_at: Option<Micros>,
+        /// When the oldest open request for its release, restart or reinstallation was made.
+        requested_at: Option<Micros>,
     }
     derived {
         [Record]
             /// Time since an unfinished installation began, or its installer last reported.
             installer_age: Age(optional) = age(s.now, s.instance.installer_heard_at) => Age of installer_heard_at,
+            /// Time since the oldest open request for its release, restart or reinstallation was made.
+            request_age: Age(optional) = age(s.now, s.instance.requested_at) => Age of requested_at,
     }
 }

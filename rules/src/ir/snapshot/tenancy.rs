@@ -18,6 +18,8 @@ area! {
             restarted: bool,
             /// What requests have agreed to, until the tenant has the host back. It is `nothing` after a release.
             consent: Consent,
+            /// The tenant who has released the host, until its disks are wiped. It is empty at all other times.
+            former_tenant: String,
     }
     raw {}
     derived {

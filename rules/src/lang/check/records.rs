@@ -60,6 +60,7 @@ fn never_written(rules: &Pack, diagnostics: &mut Diagnostics) {
                 RecordKind::Counter if !rules.arms.iter().any(|arm| counts(arm, name)) => {
                     ("counter", format!("no arm counts it: add `.count(\"{name}\")`"))
                 }
+                RecordKind::Note if rules.site.offered_notes.contains(name) => continue,
                 RecordKind::Note if !rules.arms.iter().any(|arm| writes(arm, name)) => {
                     ("note", format!("no arm writes it: add `.note(\"{name}\", …)`"))
                 }

@@ -14,7 +14,12 @@ use crate::{
 };
 
 impl Declarations {
-    fn add_arm(&mut self, ctx: &NativeCallContext, chain: Chain, verb: VerbDecl) -> Result<Chain, Box<EvalAltResult>> {
+    pub(super) fn add_arm(
+        &mut self,
+        ctx: &NativeCallContext,
+        chain: Chain,
+        verb: VerbDecl,
+    ) -> Result<Chain, Box<EvalAltResult>> {
         let Some(block) = self.reserve()?.blocks.get_mut(chain.block) else { return Ok(chain) };
         block.arms.push(ArmDecl {
             place: call_place(ctx),
@@ -36,7 +41,7 @@ impl Declarations {
     }
 
     /// Changes the arm that was added last.
-    fn arm(&mut self, ctx: &NativeCallContext, chain: Chain, change: impl FnOnce(&mut ArmDecl)) -> Chain {
+    pub(super) fn arm(&mut self, ctx: &NativeCallContext, chain: Chain, change: impl FnOnce(&mut ArmDecl)) -> Chain {
         let arm = chain.arm.and_then(|arm| self.blocks.get_mut(chain.block)?.arms.get_mut(arm));
         match arm {
             Some(arm) => change(arm),
@@ -47,6 +52,29 @@ impl Declarations {
             }
         }
         chain
+    }
+
+    /// Returns the call of an action. An argument is a value, or a closure that reads it from the host.
+    pub(super) fn called_action(&mut self, ctx: &NativeCallContext, name: &str, args: Map) -> ActionDecl {
+        let place = call_place(ctx);
+        let mut action = ActionDecl {
+            name: used(ctx, name),
+            args: Vec::new(),
+            computed: Vec::new(),
+            on_failure: OnFailureDecl::Stay,
+        };
+        for (key, value) in args {
+            let name = key.as_str().into();
+            if let Some(closure) = value.clone().try_cast::<FnPtr>() {
+                action.computed.push(Named { name, place: place.clone(), value: guard(ctx, closure) });
+            } else if let Some(value) = argument(value) {
+                action.args.push(Named { name, place: place.clone(), value });
+            } else {
+                let message = format!("argument `{key}` has to be true or false, a number, a text or a list of texts");
+                self.diagnostics.error("type", &place, message, "write `#{ name: value, … }`");
+            }
+        }
+        action
     }
 
     /// Changes the last action of the last arm.
@@ -131,24 +159,13 @@ fn conditions(collector: &Collector, engine: &mut Engine) {
 
 fn actions(collector: &Collector, engine: &mut Engine) {
     collector.on_with(engine, "does", |to, ctx, chain: Chain, name: ImmutableString| {
-        let action = ActionDecl { name: used(ctx, &name), args: Vec::new(), on_failure: OnFailureDecl::Stay };
+        let action = to.called_action(ctx, &name, Map::new());
         to.arm(ctx, chain, |arm| arm.actions.push(action))
     });
     let to = collector.clone();
     engine.register_fn("does", move |ctx: NativeCallContext, chain: Chain, name: &str, args: Map| {
         let mut to = to.lock();
-        let mut given = Vec::new();
-        for (key, value) in args {
-            match argument(value) {
-                Some(value) => given.push(Named { name: key.as_str().into(), place: call_place(&ctx), value }),
-                None => {
-                    let message =
-                        format!("argument `{key}` has to be true or false, a number, a text or a list of texts");
-                    to.diagnostics.error("type", &call_place(&ctx), message, "write `#{ name: value, … }`");
-                }
-            }
-        }
-        let action = ActionDecl { name: used(&ctx, name), args: given, on_failure: OnFailureDecl::Stay };
+        let action = to.called_action(&ctx, name, args);
         to.arm(&ctx, chain, |arm| arm.actions.push(action))
     });
     collector.on(engine, "ignoring_failure", |to, ctx, chain: Chain| {
@@ -160,7 +177,7 @@ fn actions(collector: &Collector, engine: &mut Engine) {
     });
 }
 
-fn argument(value: Dynamic) -> Option<Argument> {
+pub(super) fn argument(value: Dynamic) -> Option<Argument> {
     if let Ok(value) = value.as_bool() {
         return Some(Argument::Bool(value));
     }

@@ -106,12 +106,21 @@ pub(crate) enum VerbDecl {
     Delete,
     /// Replaced by the arms of a block of steps.
     Steps(Use),
+    /// Replaced by the arms of a site's steps at this place. Each offer names the block of steps that carries it out.
+    SiteSteps {
+        place: Use,
+        offers: Vec<Named<Use>>,
+    },
+    /// Replaced by an arm for each `withhold` line.
+    Withholdings,
 }
 
 #[derive(Debug)]
 pub(crate) struct ActionDecl {
     pub(crate) name: Use,
     pub(crate) args: Vec<Named<Argument>>,
+    /// The arguments that are closures of the host.
+    pub(crate) computed: Vec<Named<GuardDecl>>,
     pub(crate) on_failure: OnFailureDecl,
 }
 
@@ -181,7 +190,58 @@ pub(crate) enum EventDecl {
     Plain(Event),
 }
 
-/// Everything that a pack declares.
+/// A place at which a site can add steps.
+#[derive(Debug, Default)]
+pub(crate) struct PlaceDecl {
+    /// The steps apply only while these hold.
+    pub(crate) conditions: Vec<GuardDecl>,
+    /// What a step has done counts until the host enters one of these states. Without any, it counts in one state.
+    pub(crate) remembers_until: Vec<Use>,
+    /// A step that has passed begins anew once it has not applied for a while.
+    pub(crate) repeats: bool,
+    /// A tenant can get or use the host during a step, so its work order must not interrupt or destroy.
+    pub(crate) is_shared_with_tenants: bool,
+    /// The facts that say nothing here, each with a hint.
+    pub(crate) lacks: Vec<Named<String>>,
+    pub(crate) example: BTreeMap<String, Argument>,
+}
+
+/// A site's step, as it is written.
+#[derive(Debug, Default)]
+pub(crate) struct StepDecl {
+    pub(crate) at: Option<Use>,
+    pub(crate) conditions: Vec<(GuardDecl, Polarity)>,
+    pub(crate) reason: Option<String>,
+    /// Its limit in seconds, with the place of the verb.
+    pub(crate) limit: Option<(i64, Place)>,
+    pub(crate) until: Option<GuardDecl>,
+    pub(crate) order: Option<ActionDecl>,
+    pub(crate) asks_for: Option<Use>,
+    /// The counter that it increments.
+    pub(crate) counts: Option<Use>,
+    /// How often it asks, with the place of the verb.
+    pub(crate) times: Option<(i64, Place)>,
+    pub(crate) passes_at_limit: bool,
+    pub(crate) is_once: bool,
+}
+
+/// An alert that is added to the report by which hosts are judged.
+#[derive(Debug)]
+pub(crate) struct SiteAlertDecl {
+    pub(crate) alert: AlertDecl,
+    pub(crate) when: Option<GuardDecl>,
+}
+
+/// A timeout or a limit that a site's directory declares.
+#[derive(Debug)]
+pub(crate) struct SiteValue {
+    pub(crate) verb: &'static str,
+    pub(crate) name: Use,
+    /// The shipped pack has a value of that name.
+    pub(crate) replaces: bool,
+}
+
+/// Everything that a pack declares. `lang::layer` has to take or refuse each part for a site's directory.
 #[derive(Debug, Default)]
 pub(crate) struct Declarations {
     pub(crate) blocks: Vec<Block>,
@@ -215,6 +275,20 @@ pub(crate) struct Declarations {
     pub(crate) notes: Vec<Named<(Vec<String>, Vec<Use>)>>,
     pub(crate) initial: Vec<Use>,
     pub(crate) no_sla_while: Option<GuardDecl>,
+    pub(crate) pins: Vec<GuardDecl>,
+    pub(crate) places: Vec<Named<PlaceDecl>>,
+    /// The functions that a site's directory can call, and those that it can also replace.
+    pub(crate) callable: Vec<Use>,
+    pub(crate) replaceable: Vec<Use>,
+    /// The releases that `extends` lines name.
+    pub(crate) extends: Vec<Use>,
+    pub(crate) site_steps: Vec<Named<StepDecl>>,
+    /// The `withhold` lines, by their reasons.
+    pub(crate) withholdings: Vec<Named<GuardDecl>>,
+    pub(crate) site_alerts: Vec<SiteAlertDecl>,
+    pub(crate) site_values: Vec<SiteValue>,
+    /// The time limits of the site's own work orders, in seconds.
+    pub(crate) order_limits: Vec<Named<i64>>,
     pub(crate) diagnostics: Diagnostics,
     /// The number of declarations.
     count: usize,

@@ -6,15 +6,18 @@ mod arms;
 mod declarations;
 mod invariants;
 mod names;
+mod places;
 mod reports;
+mod site;
 mod states;
 mod views;
 
 use rhai::Engine;
 
 pub(crate) use declarations::{
-    ActionDecl, AlertDecl, ArmDecl, Block, BlockKind, Collector, Declarations, EventDecl, GuardDecl, Named,
-    OnFailureDecl, PartDecl, ReportDecl, SlaDecl, SourceDecl, StateDecl, Use, VerbDecl, place,
+    ActionDecl, AlertDecl, ArmDecl, Block, BlockKind, Collector, Declarations, EventDecl, GuardDecl, InvariantDecl,
+    Named, OnFailureDecl, PartDecl, PlaceDecl, ReportDecl, SiteValue, SlaDecl, SourceDecl, StateDecl, StepDecl, Use,
+    VerbDecl, place,
 };
 
 impl Collector {
@@ -26,5 +29,7 @@ impl Collector {
         reports::register(self, engine);
         views::register(self, engine);
         invariants::register(self, engine);
+        places::register(self, engine);
+        site::register(self, engine);
     }
 }

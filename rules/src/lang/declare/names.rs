@@ -107,6 +107,12 @@ fn actions(collector: &Collector, engine: &mut Engine) {
         to.actions.push(Named { name: name.into(), place: call_place(&ctx), value: signature });
         ActionChain(to.actions.len() - 1)
     });
+    collector.on_with(engine, "within", |to, ctx, chain: ActionChain, seconds: i64| {
+        if let Some(action) = to.actions.get(chain.0) {
+            to.order_limits.push(Named { name: action.name.clone(), place: call_place(ctx), value: seconds });
+        }
+        chain
+    });
     for impact in [Impact::Interrupts, Impact::Destroys] {
         collector.on(engine, impact.name(), move |to, _, chain: ActionChain| {
             if let Some(action) = to.actions.get(chain.0) {

@@ -49,7 +49,7 @@ impl Declarations {
         chain
     }
 
-    fn alert(&mut self, ctx: &NativeCallContext, probe: &str, classes: Array, message: &str) -> AlertDecl {
+    pub(super) fn alert(&mut self, ctx: &NativeCallContext, probe: &str, classes: Array, message: &str) -> AlertDecl {
         let place = call_place(ctx);
         let classifications = texts(classes.into()).unwrap_or_else(|| {
             self.diagnostics.error("type", &place, "classifications are texts", "write `[\"Name\", …]`");

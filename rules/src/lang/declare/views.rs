@@ -1,4 +1,5 @@
-//! Declares `tenant_sees`, `scout_task`, `boots`, `console`, `infiniband_member`, `classification(…).prevents` and `judged_by`.
+//! Declares `tenant_sees`, `scout_task`, `boots`, `console`, `infiniband_member`, `pins_firmware`,
+//! `classification(…).prevents` and `judged_by`.
 
 use rhai::{Engine, EvalAltResult, FnPtr, ImmutableString, NativeCallContext};
 
@@ -49,6 +50,11 @@ pub(super) fn register(collector: &Collector, engine: &mut Engine) {
     let to = collector.clone();
     engine.register_fn("infiniband_member", move |ctx: NativeCallContext, closure: FnPtr| {
         to.lock().reserve()?.infiniband_members.push(guard(&ctx, closure));
+        Ok::<_, Box<EvalAltResult>>(())
+    });
+    let to = collector.clone();
+    engine.register_fn("pins_firmware", move |ctx: NativeCallContext, closure: FnPtr| {
+        to.lock().reserve()?.pins.push(guard(&ctx, closure));
         Ok::<_, Box<EvalAltResult>>(())
     });
     engine.register_type_with_name::<ClassificationChain>("classification");

@@ -11,6 +11,7 @@ use crate::{
     lang::lower::{
         Lowerer,
         lowered::{Lowered, error_or_unknown},
+        names::Layer,
         operators::is_function,
     },
 };
@@ -23,7 +24,7 @@ impl Lowerer<'_> {
         mut arguments: Vec<(Lowered, Position)>,
         position: Position,
     ) -> Lowered {
-        let own = self.known.functions.find(name, arguments.len());
+        let own = self.known.functions.find(&self.file, name, arguments.len());
         if own.is_none()
             && let Some(known) = error_or_unknown(arguments.iter().map(|(argument, _)| argument))
         {
@@ -54,10 +55,19 @@ impl Lowerer<'_> {
                 if arguments.iter().any(|(argument, _)| matches!(argument, Lowered::Error)) {
                     return Lowered::Error;
                 }
+                if self.known.functions.replaceable.contains(name) {
+                    self.settings = true;
+                    self.known.names.note_read(name);
+                }
                 let values: Vec<Lowered> = arguments.into_iter().map(|(value, _)| value).collect();
                 let scope = function.params.iter().cloned().zip(values.iter().cloned()).collect();
                 let answer = self.inline(function, &scope, position);
                 self.sequence(values, answer)
+            }
+            (_, count, _) if self.known.functions.of_layer(Layer::Pack, name, count).is_some() => {
+                let message = format!("the shipped pack does not offer `{name}` to a site's files");
+                let hint = "a later release can change it: write the condition out, or call one in docs/site-rules.md";
+                self.error("site-file", position, message, hint)
             }
             _ if self.known.builtins.contains(name) => {
                 let message = format!("`{name}` is not supported in a guard");
@@ -68,7 +78,8 @@ impl Lowerer<'_> {
                 let operators =
                     OPERATORS.iter().map(|operator| operator.name).filter(|name| name.starts_with(char::is_alphabetic));
                 let units = UNITS.iter().map(|(name, _)| *name);
-                let known = self.known.functions.named().chain(["timeout", "limit"]).chain(units).chain(operators);
+                let own = self.known.functions.named(&self.file);
+                let known = own.chain(["timeout", "limit"]).chain(units).chain(operators);
                 self.diagnostics.unknown("unknown-verb", &place, "function", name, known);
                 Lowered::Error
             }
@@ -80,6 +91,7 @@ impl Lowerer<'_> {
         self.settings = true;
         let Some(of) = self.literal(of, what, position) else { return Lowered::Error };
         let names = self.known.names;
+        names.note_read(&of);
         let (table, check) = match what {
             "timeout" => (&names.timeouts, "unknown-timeout"),
             _ => (&names.limits, "unknown-limit"),

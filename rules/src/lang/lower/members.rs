@@ -192,7 +192,9 @@ impl<'a> Lowerer<'a> {
 
     fn parameters(&self, closure: &Lowered) -> usize {
         match closure {
-            Lowered::Closure(name, _) => self.known.functions.closure(name).map_or(0, |function| function.params.len()),
+            Lowered::Closure(name, _) => {
+                self.known.functions.closure(&self.file, name).map_or(0, |function| function.params.len())
+            }
             _ => 0,
         }
     }

@@ -61,7 +61,7 @@ pub(crate) struct Lowerer<'a> {
     whole: Place,
     /// Whether an unsupported construct has been reported.
     refused: bool,
-    /// Whether it reads named times or limits, which a site can override.
+    /// Whether it reads a time, a limit or a function that a site can replace.
     settings: bool,
 }
 
@@ -261,7 +261,7 @@ impl<'a> Lowerer<'a> {
             other => return self.wrong_type(position, "a closure such as `|d| …`", &other),
         };
         let functions = self.known.functions;
-        let Some(function) = functions.closure(&name) else {
+        let Some(function) = functions.closure(&self.file, &name) else {
             return self.unsupported(position, "expected a closure literal", "write `|d| …` where it is used");
         };
         if function.params.len() != bound.len() + own.len() {

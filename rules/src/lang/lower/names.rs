@@ -1,13 +1,15 @@
 //! Symbol tables: declared names and functions of the pack. Filled by `resolve` and `load`, read by lowering.
 
 use std::{
-    collections::{BTreeMap, HashMap},
+    cell::RefCell,
+    collections::{BTreeMap, BTreeSet, HashMap},
     sync::Arc,
 };
 
 use rhai::{AST, ASTNode, Module, ScriptFuncDef, Stmt};
 
 use super::literals::CaseLiterals;
+use crate::ir::site::SHIPPED_DIR;
 
 /// Declared names.
 #[derive(Debug, Default)]
@@ -28,13 +30,40 @@ pub(crate) struct Names {
     pub(crate) limits: BTreeMap<Arc<str>, i64>,
     /// Reports: their number, and whether they are of a DPU.
     pub(crate) reports: BTreeMap<Arc<str>, (usize, bool)>,
+    /// What [`Self::note_read`] has noted.
+    pub(crate) read: RefCell<BTreeSet<Arc<str>>>,
+}
+
+impl Names {
+    /// Notes that a guard reads a timeout or a limit, or calls a function that sites can replace.
+    pub(crate) fn note_read(&self, name: &str) {
+        self.read.borrow_mut().insert(name.into());
+    }
+
+    pub(crate) fn was_read(&self, name: &str) -> bool {
+        self.read.borrow().contains(name)
+    }
+}
+
+/// Whose file a function is in. A site's directory has names of its own, so no release can collide with them.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub(crate) enum Layer {
+    /// A whole pack, or the shipped files below a site's directory.
+    Pack,
+    Site,
 }
 
 /// The script functions of a pack: closures by their generated name, and named functions.
 #[derive(Default)]
 pub(crate) struct Functions {
     pub(crate) cases: CaseLiterals,
-    by_name: HashMap<(String, usize), Function>,
+    /// The pack consists of a site's directory and the shipped files.
+    pub(crate) is_layered: bool,
+    /// The pack's functions that a site's directory can call.
+    pub(crate) callable: BTreeSet<Arc<str>>,
+    /// The pack's functions that a site's directory can call or replace.
+    pub(crate) replaceable: BTreeSet<Arc<str>>,
+    by_name: HashMap<(Layer, String, usize), Function>,
 }
 
 /// One function: its parameters and the statements of its body.
@@ -46,11 +75,15 @@ pub(crate) struct Function {
 }
 
 impl Functions {
-    /// Adds a file's functions; returns names that another file declares as well.
+    pub(crate) fn layer_of(&self, file: &str) -> Layer {
+        if self.is_layered && !file.starts_with(SHIPPED_DIR) { Layer::Site } else { Layer::Pack }
+    }
+
+    /// Adds a file's functions; returns names that another file of its layer declares as well.
     pub(crate) fn add(&mut self, file: &Arc<str>, ast: &AST) -> Vec<String> {
         let mut twice = Vec::new();
         for definition in ast.iter_fn_def() {
-            let key = (definition.name.to_string(), definition.params.len());
+            let key = (self.layer_of(file), definition.name.to_string(), definition.params.len());
             let own = !is_closure(&definition.name);
             let function = Function {
                 params: definition.params.iter().map(ToString::to_string).collect(),
@@ -64,17 +97,39 @@ impl Functions {
         twice
     }
 
-    pub(crate) fn find(&self, name: &str, parameters: usize) -> Option<&Function> {
-        self.by_name.get(&(name.to_owned(), parameters))
+    pub(crate) fn of_layer(&self, layer: Layer, name: &str, parameters: usize) -> Option<&Function> {
+        self.by_name.get(&(layer, name.to_owned(), parameters))
     }
 
-    /// The closure behind a function pointer, with any number of parameters.
-    pub(crate) fn closure(&self, name: &str) -> Option<&Function> {
-        (0..=8).find_map(|parameters| self.find(name, parameters))
+    /// Returns the function that a call in this file means.
+    pub(crate) fn find(&self, file: &str, name: &str, parameters: usize) -> Option<&Function> {
+        let of = |layer| self.of_layer(layer, name, parameters);
+        match self.layer_of(file) {
+            _ if self.replaceable.contains(name) => of(Layer::Site).or_else(|| of(Layer::Pack)),
+            Layer::Site if self.callable.contains(name) => of(Layer::Site).or_else(|| of(Layer::Pack)),
+            layer => of(layer),
+        }
     }
 
-    pub(crate) fn named(&self) -> impl Iterator<Item = &str> {
-        self.of_pack().map(|(name, _)| name)
+    /// Returns the closure behind a function pointer in this file. One of the other layer can be passed in as an argument.
+    pub(crate) fn closure(&self, file: &str, name: &str) -> Option<&Function> {
+        let of = |layer| (0..=8).find_map(|parameters| self.of_layer(layer, name, parameters));
+        of(self.layer_of(file)).or_else(|| of(Layer::Site)).or_else(|| of(Layer::Pack))
+    }
+
+    /// Returns the names of the functions that this file can call.
+    pub(crate) fn named(&self, file: &str) -> impl Iterator<Item = &str> {
+        let callable = self.of_pack().filter(move |(name, one)| self.find(file, name, one.params.len()).is_some());
+        callable.map(|(name, _)| name)
+    }
+
+    /// Returns the site's functions that take the place of the pack's.
+    pub(crate) fn replacements(&self) -> impl Iterator<Item = (&str, &Function)> {
+        self.of_pack().filter(|(name, function)| {
+            self.layer_of(&function.file) == Layer::Site
+                && self.replaceable.contains(*name)
+                && self.of_layer(Layer::Pack, name, function.params.len()).is_some()
+        })
     }
 
     /// Named functions.
@@ -83,7 +138,7 @@ impl Functions {
     }
 
     pub(crate) fn all(&self) -> impl Iterator<Item = (&str, &Function)> {
-        self.by_name.iter().map(|((name, _), function)| (name.as_str(), function))
+        self.by_name.iter().map(|((_, name, _), function)| (name.as_str(), function))
     }
 }
 

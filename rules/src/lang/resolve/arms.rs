@@ -1,18 +1,15 @@
-//! Resolves declared arms: their targets, gates, actions, counters and notes.
+//! Resolves declared arms: their targets, gates, counters and notes.
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::sync::Arc;
 
-use super::resolver::Resolver;
+use super::{resolved::Calls, resolver::Resolver};
 use crate::{
     ir::{
-        decision::{Action, Argument, OnFailure},
         diagnostic::Place,
         guard::{Guard, Polarity},
         pack::{Arm, Pack, Retained, Verb},
-        signature::{ArgumentType, Signature},
-        state_path::StatePath,
     },
-    lang::declare::{ActionDecl, ArmDecl, Block, BlockKind, Named, OnFailureDecl, Use, VerbDecl},
+    lang::declare::{ArmDecl, Block, BlockKind, Named, Use, VerbDecl},
 };
 
 /// How deep blocks of steps may be nested.
@@ -23,7 +20,12 @@ impl Resolver<'_> {
         let declared = declared.collect::<Vec<_>>();
         let mut kept = Vec::new();
         for (name, within) in declared {
-            kept.push(Retained { name: name.clone(), within: self.prefixes(within), for_good: false });
+            kept.push(Retained {
+                name: name.clone(),
+                within: self.prefixes(within),
+                until: Vec::new(),
+                for_good: false,
+            });
         }
         kept
     }
@@ -60,33 +62,63 @@ impl Resolver<'_> {
                 return;
             }
             self.check_modifiers(decl);
-            let VerbDecl::Steps(steps) = &decl.verb else {
-                arms.extend(self.arm(decl, rules));
-                continue;
+            let inserted = match &decl.verb {
+                VerbDecl::Steps(steps) => self.arms_of_steps(steps, blocks, rules, depth),
+                VerbDecl::SiteSteps { place, offers } => self.splice(place, offers, blocks, rules),
+                VerbDecl::Withholdings => self.withholding_arms(),
+                _ => {
+                    arms.extend(self.arm(decl, rules));
+                    continue;
+                }
             };
-            let taken = blocks.iter().filter(|block| matches!(block.kind, BlockKind::Steps));
-            let Some(taken) = taken.clone().find(|block| block.name == steps.name) else {
-                let known = taken.map(|block| &*block.name);
-                self.diagnostics.unknown("unknown-steps", &steps.place, "steps", &steps.name, known);
-                continue;
-            };
-            if depth >= STEPS_DEPTH {
-                let message = "steps use each other too deeply";
-                self.diagnostics.error("recursion", &steps.place, message, "write the arms out");
-                continue;
-            }
-            let from = arms.len();
-            self.expand(taken, blocks, rules, depth + 1, arms);
-            // Conditions of the block of steps apply to each of its arms.
+            // The conditions of the line apply to each arm that it inserts.
             let conditions = self.conditions(decl);
             let parts = conditions.iter().map(|(guard, _)| guard.expr.size()).sum::<usize>();
-            for arm in &mut arms[from..] {
+            for mut arm in inserted {
                 if !self.budget.take(parts, self.diagnostics) {
                     return;
                 }
                 arm.conditions.splice(0..0, conditions.iter().cloned());
+                arms.push(arm);
             }
         }
+    }
+
+    /// Returns the arms of a block of steps, which is used at this depth.
+    pub(super) fn arms_of_steps(&mut self, steps: &Use, blocks: &[Block], rules: &Pack, depth: usize) -> Vec<Arm> {
+        let mut arms = Vec::new();
+        let Some(block) = self.block_of_steps(steps, blocks) else { return arms };
+        if depth >= STEPS_DEPTH {
+            let message = "steps use each other too deeply";
+            self.diagnostics.error("recursion", &steps.place, message, "write the arms out");
+            return arms;
+        }
+        self.expand(block, blocks, rules, depth + 1, &mut arms);
+        arms
+    }
+
+    pub(super) fn block_of_steps<'b>(&mut self, steps: &Use, blocks: &'b [Block]) -> Option<&'b Block> {
+        let all = blocks.iter().filter(|block| matches!(block.kind, BlockKind::Steps));
+        let found = all.clone().find(|block| block.name == steps.name);
+        if found.is_none() {
+            self.diagnostics.unknown(
+                "unknown-steps",
+                &steps.place,
+                "steps",
+                &steps.name,
+                all.map(|block| &*block.name),
+            );
+        }
+        found
+    }
+
+    /// Returns an arm for each `withhold` line. It is an error, because an instance that has come too early needs a person.
+    fn withholding_arms(&self) -> Vec<Arm> {
+        let arm = |(reason, guard): &(Arc<str>, Guard)| Arm {
+            conditions: vec![(guard.clone(), Polarity::When)],
+            ..Arm::new(guard.place.clone(), Verb::Fail(reason.clone()))
+        };
+        self.withholdings.iter().map(arm).collect()
     }
 
     fn conditions(&mut self, decl: &ArmDecl) -> Vec<(Guard, Polarity)> {
@@ -122,7 +154,7 @@ impl Resolver<'_> {
             let others = others.as_ref().and_then(|others| self.state_number(others));
             Some((self.dpu_guard(guard)?, others))
         });
-        let actions = decl.actions.iter().filter_map(|action| self.action(action, rules)).collect();
+        let Calls { actions, computed } = self.calls(&decl.actions, rules);
         for counter in decl.counts.iter().chain(&decl.resets) {
             if !self.names.counters.contains_key(&counter.name) {
                 let known = self.names.counters.keys().map(|name| &**name).collect::<Vec<_>>();
@@ -146,6 +178,7 @@ impl Resolver<'_> {
             select,
             split,
             actions,
+            computed,
             resets: decl.resets.iter().map(|counter| counter.name.clone()).collect(),
             counts: decl.counts.iter().map(|counter| counter.name.clone()).collect(),
             notes: decl.notes.iter().map(|note| (note.name.clone(), note.value.clone())).collect(),
@@ -153,6 +186,7 @@ impl Resolver<'_> {
             clears_failure: decl.clears_failure.is_some(),
             may_interrupt: decl.may_interrupt.as_ref().map(|why| why.name.clone()),
             may_retire: decl.may_retire.as_ref().map(|why| why.name.clone()),
+            step: None,
         })
     }
 
@@ -188,11 +222,11 @@ impl Resolver<'_> {
             VerbDecl::Wait(reason) => Verb::Wait(self.reason(reason, &decl.place)),
             VerbDecl::Fail(reason) => Verb::Fail(self.reason(reason, &decl.place)),
             VerbDecl::Delete => Verb::Delete,
-            VerbDecl::Steps(_) => return None,
+            VerbDecl::Steps(_) | VerbDecl::SiteSteps { .. } | VerbDecl::Withholdings => return None,
         })
     }
 
-    fn reason(&mut self, reason: &str, place: &Place) -> Arc<str> {
+    pub(super) fn reason(&mut self, reason: &str, place: &Place) -> Arc<str> {
         if reason.trim().is_empty() {
             self.diagnostics.error(
                 "no-reason",
@@ -215,65 +249,6 @@ impl Resolver<'_> {
             None => {
                 let known = self.names.notes.keys().map(|name| &**name).collect::<Vec<_>>();
                 self.diagnostics.unknown("unknown-note", &note.place, "note", &note.name, known);
-            }
-        }
-    }
-
-    fn action(&mut self, decl: &ActionDecl, rules: &Pack) -> Option<Action> {
-        let Some(signature) = rules.actions.get(&decl.name.name) else {
-            let known = rules.actions.keys().map(|name| &**name);
-            self.diagnostics.unknown("unknown-action", &decl.name.place, "action", &decl.name.name, known);
-            return None;
-        };
-        let mut args = BTreeMap::new();
-        for argument in &decl.args {
-            self.check_argument(argument, signature);
-            args.insert(argument.name.clone(), argument.value.clone());
-        }
-        for (name, _) in signature {
-            if !args.contains_key(name) {
-                let message = format!("action `{}` needs an argument `{name}`", decl.name.name);
-                self.diagnostics.error("type", &decl.name.place, message, format!("add `#{{ {name}: … }}`"));
-            }
-        }
-        let on_failure = match &decl.on_failure {
-            OnFailureDecl::Stay => OnFailure::Stay,
-            OnFailureDecl::Ignore => OnFailure::Ignore,
-            OnFailureDecl::Go(state) => {
-                self.state_number(state)?;
-                OnFailure::Go(StatePath::from(&*state.name))
-            }
-        };
-        Some(Action { name: decl.name.name.clone(), args, dpus: Vec::new(), on_failure })
-    }
-
-    fn check_argument(&mut self, argument: &Named<Argument>, signature: &Signature) {
-        let Some((_, kind)) = signature.iter().find(|(name, _)| *name == argument.name) else {
-            let known = signature.iter().map(|(name, _)| &**name);
-            self.diagnostics.unknown("unknown-argument", &argument.place, "argument", &argument.name, known);
-            return;
-        };
-        match (&argument.value, kind) {
-            (Argument::Bool(_), ArgumentType::Bool)
-            | (Argument::Int(_), ArgumentType::Int)
-            | (Argument::Text(_), ArgumentType::Text)
-            | (Argument::Texts(_), ArgumentType::Texts) => {}
-            (Argument::Text(probe), ArgumentType::Probe) => self.check_probe(probe, &argument.place),
-            (Argument::Text(source), ArgumentType::Source) => self.check_source(source, &argument.place),
-            (Argument::Texts(classes), ArgumentType::Classifications) => {
-                for class in classes {
-                    self.check_classification(class, &argument.place);
-                }
-            }
-            (Argument::Text(word), ArgumentType::OneOf(words)) => {
-                if !words.iter().any(|known| **known == **word) {
-                    let known = words.iter().map(String::as_str);
-                    self.diagnostics.unknown("unknown-word", &argument.place, &argument.name, word, known);
-                }
-            }
-            _ => {
-                let message = format!("argument `{}` has another type than the action declares", argument.name);
-                self.diagnostics.error("type", &argument.place, message, format!("pass {}", kind.describe()));
             }
         }
     }

@@ -74,6 +74,18 @@ impl Resolver<'_> {
         Some(TimeLimit { reads: ReadSet::of(&expr), expr, text: Some(text) })
     }
 
+    /// The value of an argument that is read from the host.
+    pub(super) fn value_of_host(&mut self, decl: &GuardDecl, kind: Kind) -> Option<Expr> {
+        let (function, own) = self.closure(decl)?;
+        if own != 1 {
+            self.diagnostics.error("type", &decl.place, "an argument is read from the host alone", "write `|h| …`");
+            return None;
+        }
+        let errors_before = self.diagnostics.0.len();
+        let (expr, _) = self.lowerer(&function).answer(&function, decl.closure.curry(), kind);
+        if self.diagnostics.0.len() > errors_before { None } else { Some(expr) }
+    }
+
     /// Refuses a time that is written with numbers alone: whoever writes `30` rarely means seconds.
     pub(super) fn check_unit(&mut self, place: &Place, seconds: i64) {
         let text = self.source_text(place);
@@ -86,7 +98,7 @@ impl Resolver<'_> {
     }
 
     fn closure(&mut self, decl: &GuardDecl) -> Option<(Function, usize)> {
-        let Some(function) = self.functions.closure(decl.closure.fn_name()).cloned() else {
+        let Some(function) = self.functions.closure(&decl.place.file, decl.closure.fn_name()).cloned() else {
             self.diagnostics.error("type", &decl.place, "expected a closure literal", "write `|h| …`");
             return None;
         };

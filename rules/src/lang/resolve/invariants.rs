@@ -6,13 +6,13 @@ use crate::{
         invariant::{Event, Invariant},
         view::{BootTarget, ScoutTask},
     },
-    lang::declare::{Declarations, EventDecl},
+    lang::declare::{EventDecl, InvariantDecl, Named},
 };
 
 impl Resolver<'_> {
-    pub(super) fn invariants(&mut self, declarations: &Declarations) -> Vec<Invariant> {
-        let mut all: Vec<Invariant> = Vec::new();
-        for decl in &declarations.invariants {
+    /// Adds invariants to those that are resolved.
+    pub(super) fn add_invariants(&mut self, declared: &[Named<InvariantDecl>], all: &mut Vec<Invariant>) {
+        for decl in declared {
             if decl.value.events.is_empty() {
                 let hint =
                     "add `.does(…)`, `.interrupts()`, `.destroys()`, `.enters(…)`, `.boots(…)` or `.allocates()`";
@@ -35,7 +35,6 @@ impl Resolver<'_> {
                 .collect();
             all.push(Invariant { name: decl.name.clone(), place: decl.place.clone(), events, conditions });
         }
-        all
     }
 
     fn event(&mut self, event: &EventDecl) -> Option<Event> {

@@ -1,6 +1,7 @@
 //! Turns declarations into a pack: resolves names, lowers guards, checks everything. Called by `lang::load`.
 
 mod arms;
+mod calls;
 mod functions;
 mod guards;
 mod invariants;
@@ -8,32 +9,41 @@ mod modifiers;
 mod prefixes;
 mod purposes;
 mod reports;
+mod resolved;
 mod resolver;
+mod site;
 mod source;
+mod splice;
+mod steps;
 mod tables;
 mod views;
 
 use std::{
-    collections::{BTreeMap, HashSet},
+    collections::{BTreeMap, BTreeSet, HashSet},
     sync::Arc,
 };
 
 use self::resolver::Resolver;
-use super::declare::{Block, BlockKind, Declarations, SlaDecl, StateDecl, Use, VerbDecl};
+use super::declare::{Block, BlockKind, Declarations, Named, SlaDecl, StateDecl, Use, VerbDecl};
 use crate::{
     ir::{
         diagnostic::{Diagnostics, Place},
         expr::Expr,
         guard::TimeLimit,
         health::Reports,
+        invariant::Invariant,
         pack::{DeclaredState, Gate, Pack, arm_guards},
         read_set::ReadSet,
+        site::SiteParts,
         state_path::StatePath,
     },
     lang::{
         any_state::AnyRule,
         check,
-        lower::{SizeBudget, names::Functions},
+        lower::{
+            SizeBudget,
+            names::{Functions, Layer},
+        },
         options::LoadOptions,
     },
 };
@@ -53,7 +63,8 @@ pub(crate) struct Input {
 
 /// Builds the pack and adds errors to `diagnostics`. None if it has errors that prevent checking it as a whole.
 pub(crate) fn resolve(input: Input, options: &LoadOptions, diagnostics: &mut Diagnostics) -> Option<Pack> {
-    let Input { declarations, functions, builtins, verbs, sources, hash, incomplete } = input;
+    let Input { mut declarations, functions, builtins, verbs, sources, hash, incomplete } = input;
+    site::declare_probes(&mut declarations);
     let mut found = Diagnostics::default();
     let names = tables::names(&declarations, options, &mut found);
     let mut resolver = Resolver {
@@ -63,13 +74,17 @@ pub(crate) fn resolve(input: Input, options: &LoadOptions, diagnostics: &mut Dia
         sources: &sources,
         from_lines: sources.iter().map(|(file, text)| (&**file, source::from_lines(text))).collect(),
         reports: None,
+        steps: Arc::default(),
+        withholdings: Vec::new(),
         diagnostics: &mut found,
         budget: SizeBudget::default(),
     };
 
-    let reports = Arc::new(resolver.build_reports(&declarations.reports));
+    let mut reports = resolver.build_reports(&declarations.reports);
+    resolver.add_site_alerts(&declarations, &mut reports);
+    let reports = Arc::new(reports);
     resolver.reports = Some(reports.clone());
-    let gates = resolver.gates(&declarations);
+    let Guards { gates, invariants, read: guarding } = resolver.guards(&declarations);
     let no_sla_while = declarations.no_sla_while.as_ref().and_then(|decl| resolver.host_guard(decl));
     let mut counters = resolver.kept(declarations.counters.iter().map(|c| (&c.name, &c.value)));
     for (number, counter) in counters.iter_mut().enumerate() {
@@ -79,7 +94,6 @@ pub(crate) fn resolve(input: Input, options: &LoadOptions, diagnostics: &mut Dia
     let initial = resolver.initial(&declarations.initial);
     let views = resolver.views(&declarations);
     let purposes = resolver.purposes(&declarations);
-    let invariants = resolver.invariants(&declarations);
 
     let mut rules = Pack {
         hash,
@@ -102,7 +116,9 @@ pub(crate) fn resolve(input: Input, options: &LoadOptions, diagnostics: &mut Dia
         impacts: declarations.impacts.clone(),
         timeouts: resolver.names.timeouts.clone(),
         limits: resolver.names.limits.clone(),
+        site: SiteParts::default(),
     };
+    resolver.site_parts(&declarations, &mut rules);
     for timeout in &declarations.timeouts {
         resolver.check_unit(&timeout.place, timeout.value);
     }
@@ -110,6 +126,7 @@ pub(crate) fn resolve(input: Input, options: &LoadOptions, diagnostics: &mut Dia
     resolver.check_functions(verbs);
     let any = resolver.any_rules(&declarations.blocks, &mut rules);
     resolver.states(&declarations.blocks, &any, &mut rules);
+    resolver.check_replacements(&declarations, &guarding);
     if resolver.budget.is_spent() {
         // Everything that was skipped after a limit would be reported as missing.
         found.0.retain(|diagnostic| diagnostic.check == "limit");
@@ -123,6 +140,8 @@ pub(crate) fn resolve(input: Input, options: &LoadOptions, diagnostics: &mut Dia
         // Names from a broken file are missing everywhere, so only its own errors are useful.
         found.0.retain(|diagnostic| match diagnostic.check {
             "unknown-fact" => true,
+            // The rest of a site's file may have had what these miss.
+            "step" | "site-file" => false,
             // The file stopped in the middle of this state or gate.
             "no-sla" | "no-reason" => diagnostics.0.iter().all(|known| known.place.file != diagnostic.place.file),
             check => check != "initial" && !check.starts_with("unknown-"),
@@ -132,7 +151,28 @@ pub(crate) fn resolve(input: Input, options: &LoadOptions, diagnostics: &mut Dia
     Some(rules)
 }
 
+/// The gates and invariants of a pack.
+struct Guards {
+    gates: Vec<Gate>,
+    invariants: Vec<Invariant>,
+    /// What the shipped ones read of the values and functions that a site's directory could replace.
+    read: BTreeSet<Arc<str>>,
+}
+
 impl Resolver<'_> {
+    fn guards(&mut self, declarations: &Declarations) -> Guards {
+        let is_shipped = |one: &Named<_>| self.functions.layer_of(&one.place.file) == Layer::Pack;
+        let (shipped, of_site) = declarations.invariants.split_at(declarations.invariants.partition_point(is_shipped));
+        let read_before = self.names.read.take();
+        let gates = self.gates(declarations);
+        let mut invariants = Vec::new();
+        self.add_invariants(shipped, &mut invariants);
+        let read = self.names.read.borrow().clone();
+        self.names.read.borrow_mut().extend(read_before);
+        self.add_invariants(of_site, &mut invariants);
+        Guards { gates, invariants, read }
+    }
+
     fn gates(&mut self, declarations: &Declarations) -> Vec<Gate> {
         let mut gates = Vec::new();
         for decl in &declarations.gates {
@@ -184,7 +224,11 @@ impl Resolver<'_> {
     fn unused_steps(&mut self, blocks: &[Block]) {
         let used = |name: &Arc<str>| {
             let arms = blocks.iter().flat_map(|block| &block.arms);
-            arms.into_iter().any(|arm| matches!(&arm.verb, VerbDecl::Steps(steps) if steps.name == *name))
+            arms.into_iter().any(|arm| match &arm.verb {
+                VerbDecl::Steps(steps) => steps.name == *name,
+                VerbDecl::SiteSteps { offers, .. } => offers.iter().any(|offer| offer.value.name == *name),
+                _ => false,
+            })
         };
         for block in blocks {
             if matches!(block.kind, BlockKind::Steps) && !used(&block.name) {

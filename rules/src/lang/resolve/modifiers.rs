@@ -43,6 +43,8 @@ impl Effects {
                 "steps",
                 Self { hint: "put it on the arms in the block of steps: only `when` can follow here", ..none },
             ),
+            VerbDecl::SiteSteps { .. } => ("site_steps", Self { hint: "only `when` and `offers` can follow", ..none }),
+            VerbDecl::Withholdings => ("withholdings", Self { hint: "only `when` can follow here", ..none }),
         }
     }
 }
@@ -66,7 +68,7 @@ impl Resolver<'_> {
             dropped.extend(decl.cause.iter().map(|cause| ("cause", &cause.place)));
             dropped.extend(decl.clears_failure.iter().map(|place| ("clears_failure", place)));
         }
-        if matches!(decl.verb, VerbDecl::Steps(_)) {
+        if matches!(decl.verb, VerbDecl::Steps(_) | VerbDecl::SiteSteps { .. } | VerbDecl::Withholdings) {
             dropped.extend(decl.select.iter().map(|(guard, _)| ("each_dpu` or `first_dpu", &guard.place)));
         }
         for (said, place) in dropped {
@@ -109,6 +111,10 @@ impl Resolver<'_> {
         if matches!(arm.verb, Verb::HostGo(_)) && !own.is_some_and(|state| state.of_dpu) {
             let message = "`host_go` is for `dpu_state`: here every arm moves the host";
             self.diagnostics.error("misplaced-verb", &arm.place, message, "write `go`");
+        }
+        if arm.step.is_some() && own.is_none_or(|state| state.of_dpu) {
+            let message = "the place of this step is marked outside the states of the host";
+            self.diagnostics.error("misplaced-verb", &arm.place, message, "put `site_steps` into a `state`");
         }
         let alone = matches!(arm.verb, Verb::Go(_)) && own.is_some_and(|state| state.of_dpu && !state.barrier);
         if alone && (arm.cause.is_some() || arm.clears_failure) {

@@ -109,7 +109,7 @@ impl Resolver<'_> {
         stored.map(Source::Stored)
     }
 
-    fn alert(&mut self, decl: &AlertDecl) -> HealthAlert {
+    pub(super) fn alert(&mut self, decl: &AlertDecl) -> HealthAlert {
         let alert = &decl.alert;
         self.check_probe(&alert.id, &decl.place);
         for class in &alert.classifications {

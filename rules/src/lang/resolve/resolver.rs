@@ -5,8 +5,9 @@ use std::{
     sync::Arc,
 };
 
+use super::resolved::Step;
 use crate::{
-    ir::{diagnostic::Diagnostics, health::Reports},
+    ir::{diagnostic::Diagnostics, guard::Guard, health::Reports},
     lang::lower::{
         SizeBudget,
         names::{Functions, Names},
@@ -23,6 +24,10 @@ pub(crate) struct Resolver<'a> {
     pub(super) from_lines: BTreeMap<&'a str, Vec<&'a str>>,
     /// The reports, once they are built.
     pub(super) reports: Option<Arc<Reports>>,
+    /// The site's steps, once they are resolved.
+    pub(super) steps: Arc<[Step]>,
+    /// The reasons and guards of the `withhold` lines, once they are resolved.
+    pub(super) withholdings: Vec<(Arc<str>, Guard)>,
     pub(super) diagnostics: &'a mut Diagnostics,
     pub(super) budget: SizeBudget,
 }

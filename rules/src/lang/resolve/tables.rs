@@ -1,9 +1,12 @@
 //! Builds symbol tables of declared names, and reports duplicates.
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::{cell::RefCell, collections::BTreeMap, sync::Arc};
 
 use crate::{
-    ir::diagnostic::{Diagnostics, Place, did_you_mean},
+    ir::{
+        diagnostic::{Diagnostics, Place, did_you_mean},
+        site::SITE_ORDERS,
+    },
     lang::{
         declare::{BlockKind, Declarations, Named},
         lower::names::Names,
@@ -32,11 +35,14 @@ pub(super) fn names(declarations: &Declarations, options: &LoadOptions, diagnost
         timeouts: values(&declarations.timeouts),
         limits: values(&declarations.limits),
         reports: BTreeMap::new(),
+        read: RefCell::default(),
     };
     unique("note", places(&declarations.notes), diagnostics);
     unique("timeout", places(&declarations.timeouts), diagnostics);
     unique("limit", places(&declarations.limits), diagnostics);
     unique("report", places(&declarations.reports), diagnostics);
+    unique("place", places(&declarations.places), diagnostics);
+    unique("step", places(&declarations.site_steps), diagnostics);
     for note in &declarations.notes {
         let values = note.value.0.iter().map(|value| Arc::from(value.as_str())).collect();
         names.notes.insert(note.name.clone(), values);
@@ -47,14 +53,14 @@ pub(super) fn names(declarations: &Declarations, options: &LoadOptions, diagnost
     replace(&mut names.timeouts, &options.timeouts, "timeout", diagnostics);
     replace(&mut names.limits, &options.limits, "limit", diagnostics);
     if let Some(known) = &options.known_actions {
-        for action in &declarations.actions {
+        for action in declarations.actions.iter().filter(|action| !action.name.starts_with(SITE_ORDERS)) {
             if let Some(known) = known.iter().find(|known| *known.name == *action.name) {
                 for (message, hint) in known.mismatches(&action.value) {
                     diagnostics.error("type", &action.place, message, hint);
                 }
             } else {
                 let hint = did_you_mean(&action.name, known.iter().map(|known| known.name), || {
-                    "the shipped actions.rhai lists the actions of the controller".to_owned()
+                    format!("the shipped actions.rhai lists its actions; a site's own work begins with `{SITE_ORDERS}`")
                 });
                 let message = format!("the controller has no action `{}`", action.name);
                 diagnostics.error("unknown-action", &action.place, message, hint);

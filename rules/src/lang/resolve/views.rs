@@ -1,4 +1,4 @@
-//! Resolves `tenant_sees`, `scout_task`, `boots`, `console`, `infiniband_member`, and what alerts prevent.
+//! Resolves `tenant_sees`, `scout_task`, `boots`, `console`, `infiniband_member`, `pins_firmware`, and what alerts prevent.
 
 use std::sync::Arc;
 
@@ -53,6 +53,7 @@ impl Resolver<'_> {
                 .iter()
                 .filter_map(|decl| self.host_guard(decl))
                 .collect(),
+            pins: declarations.pins.iter().filter_map(|decl| self.host_guard(decl)).collect(),
             prevents,
             judged_by: self.judged_by(declarations),
         }

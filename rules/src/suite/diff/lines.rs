@@ -4,9 +4,12 @@ use std::{collections::BTreeMap, fmt};
 
 use crate::ir::{
     decision::{Action, OnFailure},
+    duration::with_units,
     expr::Expr,
     guard::{Polarity, Selection},
-    pack::{Arm, DeclaredState, Pack, Retained, StateKind, Verb},
+    health::Source,
+    pack::{Arm, ComputedArgument, DeclaredState, Pack, Retained, StateKind, Verb},
+    site::{SHIPPED_DIR, STEP_OVERDUE, STEP_RECORDS},
 };
 
 /// Declarations of one kind, by name.
@@ -48,7 +51,7 @@ impl fmt::Display for Line {
 type Describe = fn(&Pack) -> Declared;
 
 /// All kinds of declarations but states.
-pub(super) const OTHERS: [(&str, Describe); 22] = [
+pub(super) const OTHERS: [(&str, Describe); 25] = [
     ("invariant", |pack| {
         grouped(pack.invariants.iter().flat_map(|invariant| {
             let events = invariant.events.iter().map(|event| Line::text(event.describe()));
@@ -58,6 +61,9 @@ pub(super) const OTHERS: [(&str, Describe); 22] = [
             });
             events.chain(conditions).map(|line| (format!("\"{}\"", invariant.name), line))
         }))
+    }),
+    ("step", |pack| {
+        grouped(pack.site.steps.iter().flat_map(|step| step.summary.iter().map(|line| (&step.name, Line::text(line)))))
     }),
     ("rule for any state", |pack| {
         grouped(pack.arms.iter().filter_map(|one| Some((one.rule.as_ref()?, arm(one, pack)))))
@@ -87,6 +93,7 @@ pub(super) const OTHERS: [(&str, Describe); 22] = [
     }),
     ("console", |pack| grouped(pack.views.consoles.iter().map(|(used, guard)| (used.name(), when(&guard.text))))),
     ("InfiniBand", |pack| grouped(pack.views.infiniband_members.iter().map(|guard| ("member", when(&guard.text))))),
+    ("firmware", |pack| grouped(pack.views.pins.iter().map(|guard| ("pinned", when(&guard.text))))),
     ("what alerts prevent:", |pack| {
         grouped(pack.views.prevents.iter().map(|(what, class)| (what.name(), Line::text(format!("by {class}")))))
     }),
@@ -100,6 +107,7 @@ pub(super) const OTHERS: [(&str, Describe); 22] = [
     }),
     ("report", |pack| {
         let parts = pack.reports.reports.iter().flat_map(|report| report.parts.iter().map(move |part| (report, part)));
+        let parts = parts.filter(|(_, part)| !matches!(&part.source, Source::Alert(alert) if alert.id == STEP_OVERDUE));
         grouped(parts.map(|(report, part)| (&report.name, Line::text(part.describe(&pack.reports)))))
     }),
     ("counter", |pack| kept(&pack.counters)),
@@ -111,6 +119,9 @@ pub(super) const OTHERS: [(&str, Describe); 22] = [
     ("classification", |pack| names(pack.classifications())),
     ("action", |pack| names(pack.actions())),
     ("impact of", |pack| grouped(pack.impacts.iter().map(|(name, impact)| (name, Line::new("is", impact.name()))))),
+    ("time limit of", |pack| {
+        grouped(pack.site.order_limits.iter().map(|(name, limit)| (name, Line::new("is", with_units(*limit)))))
+    }),
     ("arguments of", |pack| {
         let all = pack.actions.iter().flat_map(|(action, arguments)| arguments.iter().map(move |one| (action, one)));
         grouped(all.map(|(action, (name, kind))| (action, Line::text(format!("{name} is {}", kind.describe())))))
@@ -134,6 +145,7 @@ fn when(guard: &str) -> Line {
 }
 
 fn kept(kept: &[Retained]) -> Declared {
+    let kept = Vec::from_iter(kept.iter().filter(|kept| !kept.name.starts_with(STEP_RECORDS)));
     let prefixes = kept.iter().flat_map(|kept| kept.within.iter().map(move |prefix| (&kept.name, prefix)));
     let mut declared = names(kept.iter().map(|kept| &*kept.name));
     declared.extend(grouped(prefixes.map(|(name, prefix)| (name, Line::text(format!("kept in {prefix}"))))));
@@ -184,7 +196,9 @@ pub(super) fn states(pack: &Pack) -> Declared {
             (state.kind == StateKind::Deprecated, "deprecated"),
         ];
         let flags = flags.into_iter().filter(|(is_set, _)| *is_set).map(|(_, flag)| Line::text(flag));
-        let arms = state.arms.iter().filter_map(|number| pack.arms.get(*number)).map(|one| arm(one, pack));
+        // A site's step is shown as its author has written it, and not as its arms.
+        let arms = state.arms.iter().filter_map(|number| pack.arms.get(*number)).filter(|one| one.step.is_none());
+        let arms = arms.map(|one| arm(one, pack));
         flags.chain([Line::new("time limit", limit)]).chain(arms).collect()
     };
     pack.states.iter().map(|state| (state.path.to_string(), lines(state))).collect()
@@ -215,6 +229,7 @@ fn arm(arm: &Arm, pack: &Pack) -> Line {
         details.extend(others.map(|others| format!("the others go to {}", state(others))));
     }
     details.extend(arm.actions.iter().map(action));
+    details.extend(arm.computed.iter().map(ComputedArgument::describe));
     details.extend(arm.resets.iter().map(|counter| format!("resets {counter}")));
     details.extend(arm.counts.iter().map(|counter| format!("counts {counter}")));
     details.extend(arm.notes.iter().map(|(note, value)| format!("notes {note} = \"{value}\"")));
@@ -235,17 +250,13 @@ fn action(action: &Action) -> String {
     }
 }
 
-/// A time exactly, without the units of which it has none: `1 h 30 min`.
-fn with_units(seconds: i64) -> String {
-    let parts = [(seconds / 86_400, "d"), (seconds / 3_600 % 24, "h"), (seconds / 60 % 60, "min"), (seconds % 60, "s")];
-    let parts = parts.iter().filter(|(count, _)| *count != 0).map(|(count, unit)| format!("{count} {unit}"));
-    if seconds == 0 { "0 s".to_owned() } else { parts.collect::<Vec<_>>().join(" ") }
-}
-
 /// Source texts of functions.
 fn functions(rules: &Pack) -> Declared {
     let mut functions = BTreeMap::new();
-    for text in rules.sources.values() {
+    // A site's function replaces the shipped one, so it has to come later.
+    let mut files = Vec::from_iter(&rules.sources);
+    files.sort_by_key(|(file, _)| !file.starts_with(SHIPPED_DIR));
+    for (_, text) in files {
         let starts = text.match_indices("\nfn ").map(|(at, _)| at + 1).chain(text.starts_with("fn ").then_some(0));
         for start in starts {
             let rest = &text[start..];

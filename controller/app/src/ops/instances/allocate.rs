@@ -307,7 +307,13 @@ impl Operations {
     /// names the field.
     fn allocation_refusal(&self, record: &HostRecord, tenant: &TenantName, allow_unhealthy: bool) -> Option<String> {
         match self.queries.availability_for(record, tenant.as_str(), allow_unhealthy) {
-            Availability::Free | Availability::Unallocatable(Blocker::NoPrimaryDpu) => None,
+            Availability::Free | Availability::Unallocatable(Blocker::NoPrimaryDpu) => {
+                if crate::rule_packs::is_reserved_against(record, tenant.as_str()) {
+                    let host = &record.host.name;
+                    tracing::warn!(%host, "the label `reserved` names another tenant, but the rules predate it: upgrade them");
+                }
+                None
+            }
             Availability::Unallocatable(blocker) => Some(blocker.describe(record)),
             Availability::Busy(reason) => Some(reason),
         }

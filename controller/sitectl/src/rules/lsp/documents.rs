@@ -5,7 +5,8 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use rules::Diagnostic;
+use app::rule_packs::{is_shipped_layer, with_shipped_layer};
+use rules::{Diagnostic, SHIPPED_DIR};
 use serde_json::{Value, json};
 use store::PackFile;
 use url::Url;
@@ -52,13 +53,21 @@ impl Documents {
     }
 
     pub(super) fn uri(&self, path: &Path) -> Option<String> {
-        self.open.get(path).map(|(uri, _)| uri.clone()).or_else(|| Some(Url::from_file_path(path).ok()?.into()))
+        match self.open.get(path) {
+            Some((uri, _)) => Some(uri.clone()),
+            // The shipped files below a site's directory are built into this program.
+            None if path.parent().is_some_and(|dir| dir.ends_with(SHIPPED_DIR) && !dir.exists()) => None,
+            None => Some(Url::from_file_path(path).ok()?.into()),
+        }
     }
 
-    /// The files of a document's pack, and its own text.
+    /// The files of a document's pack, with the shipped ones that it extends, and its own text.
     pub(super) fn around(&self, uri: &str) -> Option<(Sources, String)> {
         let path = path_of(uri)?;
-        let (sources, _) = self.sources(path.parent()?);
+        let dir = path.parent()?;
+        let (mut sources, _) = self.sources(dir);
+        let files = with_shipped_layer(pack_files(&sources)).unwrap_or_default().into_iter();
+        sources.extend(files.filter(|file| is_shipped_layer(&file.path)).map(|file| (dir.join(file.path), file.text)));
         let text = sources.get(&path)?.clone();
         Some((sources, text))
     }
@@ -101,11 +110,8 @@ impl Documents {
             let error = shown(range("", 0..0), ERROR, "unreadable", format!("cannot read the pack: {why}"));
             return BTreeMap::from([(edited.to_owned(), vec![error])]);
         }
-        let files = sources.iter().filter_map(|(path, text)| {
-            Some(PackFile { path: path.file_name()?.to_string_lossy().into_owned(), text: text.clone() })
-        });
         let mut warnings = Vec::new();
-        let checked = app::load_pack_files(files.collect()).and_then(|rules| {
+        let checked = app::load_pack_files(pack_files(&sources)).and_then(|rules| {
             let proofs = app::Proofs::of(&rules);
             warnings = proofs.warnings();
             // A missing purpose belongs to no file, and would mark whichever is open. `rules check` names it.
@@ -133,6 +139,13 @@ impl Documents {
         }
         errors
     }
+}
+
+fn pack_files(sources: &Sources) -> Vec<PackFile> {
+    let file = |(path, text): (&PathBuf, &String)| {
+        Some(PackFile { path: path.file_name()?.to_string_lossy().into_owned(), text: text.clone() })
+    };
+    sources.iter().filter_map(file).collect()
 }
 
 fn shown(range: Value, severity: u8, check: &str, message: String) -> Value {

@@ -65,6 +65,8 @@ fn argument(verb: &str, number: usize, first: &str, key: &str, sources: &Sources
         ("go" | "host_go" | "or_go" | "others" | "initial" | "within" | "kept_in", 0, _) => STATES,
         ("except", 0, _) => &["state", "dpu_state", "source"],
         ("pass", 0, _) => &["gate"],
+        ("at" | "site_steps", 0, _) => &["place"],
+        ("orders", 0, _) => &["action"],
         ("count" | "reset" | "counter", 0, _) => &["counter"],
         ("cause", 0, _) => &["failure_cause"],
         ("with_dpus", 0, _) => &["dpu_report"],

@@ -1,0 +1,127 @@
+//! What a site adds to a pack, and the places that the pack offers for it.
+//!
+//! A site's step becomes arms of the state that marks its place, so it needs no state of its own. The step keeps its
+//! [`Phase`] in a counter, and its clock in the journal. Both have the name `step.NAME`.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
+
+use crate::ir::{decision::Argument, snapshot::Snapshot};
+
+/// In a pack that a site's directory extends, the paths of the shipped files begin with this.
+pub const SHIPPED_DIR: &str = "shipped/";
+/// The names of a site's own work orders begin with this.
+pub const SITE_ORDERS: &str = "site.";
+/// The names of the counters and journal lines in which steps keep their progress begin with this.
+pub const STEP_RECORDS: &str = "step.";
+/// The name of the record of a step that a host runs only once ends with this.
+pub(crate) const ONCE: &str = ".once";
+/// The probe of the alert that a step raises when it is past its limit.
+pub(crate) const STEP_OVERDUE: &str = "StepOverdue";
+
+/// True for the counter of a step that hosts run again. It says nothing once rules without the step have moved the host.
+#[must_use]
+pub fn is_step_progress(counter: &str) -> bool {
+    counter.starts_with(STEP_RECORDS) && !counter.ends_with(ONCE)
+}
+
+/// How far a step that waits or orders work has come. The value is that of its counter.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Phase {
+    Begun = 1,
+    Ordered = 2,
+    Passed = 3,
+}
+
+/// A step of a site.
+#[derive(Debug)]
+pub(crate) struct SiteStep {
+    pub(crate) name: Arc<str>,
+    /// The name of its place.
+    pub(crate) at: Arc<str>,
+    /// After it has passed, it begins anew once it has not applied for a while.
+    pub(crate) repeats: bool,
+    /// The name of its counter and its journal lines.
+    pub(crate) record: Arc<str>,
+    /// Its time limit in seconds. Only a step that waits has one.
+    pub(crate) limit: Option<i64>,
+    pub(crate) passes_at_limit: bool,
+    /// Its declaration in words, for comparing packs.
+    pub(crate) summary: Vec<String>,
+}
+
+impl SiteStep {
+    /// True if the step has begun to wait, and has neither passed nor ended.
+    pub(crate) fn is_running(&self, host: &Snapshot) -> bool {
+        let phase = host.state.counters.get(&*self.record).copied().unwrap_or_default();
+        self.limit.is_some() && (Phase::Begun as i64..Phase::Passed as i64).contains(&phase)
+    }
+}
+
+/// What an arm does for the step that it was made from.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Role {
+    /// It only notes that the step begins, passes or ends.
+    Notes,
+    /// It gives the step's work order for the first time.
+    Orders,
+    /// It holds the host, or carries out what the step asks for.
+    Acts,
+}
+
+/// The step that an arm was made from.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct OfStep {
+    pub(crate) name: Arc<str>,
+    /// The name of the step's place.
+    pub(crate) at: Arc<str>,
+    pub(crate) role: Role,
+}
+
+/// The parts of a pack that are for sites, or of a site.
+#[derive(Debug, Default)]
+pub(crate) struct SiteParts {
+    pub(crate) steps: Vec<SiteStep>,
+    /// For each place, the facts of a host that has come there. Tests start from them.
+    pub(crate) examples: BTreeMap<Arc<str>, BTreeMap<String, Argument>>,
+    /// The time limits of the site's own work orders, in seconds.
+    pub(crate) order_limits: BTreeMap<Arc<str>, i64>,
+    /// The notes that arms write which only a site's step can bring into the pack.
+    pub(crate) offered_notes: BTreeSet<Arc<str>>,
+}
+
+/// Returns the release that a rule file extends with a line such as `extends("0.6.0");`.
+///
+/// The line has to be found before any file can run, so it counts only at the beginning of a line.
+#[must_use]
+pub fn extended_release(text: &str) -> Option<&str> {
+    text.trim_start_matches('\u{feff}').lines().find_map(|line| {
+        let arguments = line.trim_start().strip_prefix("extends")?.trim_start().strip_prefix('(')?;
+        let (release, _) = arguments.trim_start().strip_prefix('"')?.split_once('"')?;
+        Some(release)
+    })
+}
+
+/// True if these files are a site's, together with the shipped files that they extend.
+pub(crate) fn is_layered(sources: &BTreeMap<Arc<str>, Arc<str>>) -> bool {
+    sources.keys().any(|file| file.starts_with(SHIPPED_DIR))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_release_is_found_however_the_line_is_typed() {
+        for text in
+            ["extends(\"0.6.0\");", "\u{feff}extends(\"0.6.0\");\r\n", "// Ours.\n  extends ( \"0.6.0\" ) ; // x"]
+        {
+            assert_eq!(extended_release(text), Some("0.6.0"), "{text:?}");
+        }
+        for text in ["// extends(\"0.6.0\");", "fn extends(h) { true }", "extends(0.6);", ""] {
+            assert_eq!(extended_release(text), None, "{text:?}");
+        }
+    }
+}

@@ -1,0 +1,297 @@
+//! Resolves a site's steps, and checks each against its place. [`super::splice`] turns them into arms.
+
+use super::{
+    resolved::{Calls, Step, Waiting, Work},
+    resolver::Resolver,
+};
+use crate::{
+    ir::{
+        diagnostic::{Place, did_you_mean},
+        duration::with_units,
+        expr::Expr,
+        guard::{Guard, Polarity},
+        operators::Op,
+        pack::{Pack, Retained},
+        signature::Impact,
+        site::{ONCE, SITE_ORDERS, STEP_RECORDS, SiteStep},
+    },
+    lang::declare::{Block, Declarations, Named, PlaceDecl, StepDecl, Use, VerbDecl},
+};
+
+/// The longest name of a step, in bytes.
+const MAX_NAME: usize = 64;
+/// The longest time limit of a step, in days.
+const MAX_DAYS: i64 = 3_650;
+/// How often a step can ask for something.
+const MAX_TIMES: i64 = 100;
+
+/// Returns the offers of all marks of a place.
+pub(super) fn offers_at<'d>(blocks: &'d [Block], name: &'d str) -> impl Iterator<Item = &'d Named<Use>> {
+    blocks.iter().flat_map(|block| &block.arms).flat_map(move |arm| match &arm.verb {
+        VerbDecl::SiteSteps { place, offers } if *place.name == *name => offers.as_slice(),
+        _ => &[],
+    })
+}
+
+impl Resolver<'_> {
+    /// Resolves all steps, and adds their counters and descriptions to the pack.
+    pub(super) fn site_steps(&mut self, declarations: &Declarations, rules: &mut Pack) -> Vec<Step> {
+        for place in &declarations.places {
+            self.check_place(place, &declarations.blocks);
+            rules.site.examples.insert(place.name.clone(), place.value.example.clone());
+        }
+        let mut steps = Vec::new();
+        for decl in &declarations.site_steps {
+            let Some(at) = self.place_of(decl, &declarations.places) else { continue };
+            let Some(step) = self.step(decl, at, &declarations.blocks, rules) else { continue };
+            rules.counters.push(Retained {
+                name: step.record.clone(),
+                within: Vec::new(),
+                until: at.value.remembers_until.iter().map(|state| state.name.clone()).collect(),
+                for_good: decl.value.is_once,
+            });
+            rules.site.steps.push(described(&step, &decl.value));
+            steps.push(step);
+        }
+        steps
+    }
+
+    fn check_place(&mut self, place: &Named<PlaceDecl>, blocks: &[Block]) {
+        self.prefixes(&place.value.remembers_until);
+        for condition in &place.value.conditions {
+            self.host_guard(condition);
+        }
+        let mut verbs = blocks.iter().flat_map(|block| &block.arms).map(|arm| &arm.verb);
+        if !verbs.any(|verb| matches!(verb, VerbDecl::SiteSteps { place: marked, .. } if marked.name == place.name)) {
+            let message = format!("no state has the place `{}`", place.name);
+            let hint = format!("remove it, or add `.site_steps(\"{}\")` where it belongs", place.name);
+            self.diagnostics.error("unused-place", &place.place, message, hint);
+        }
+    }
+
+    fn place_of<'d>(&mut self, step: &Named<StepDecl>, places: &'d [Named<PlaceDecl>]) -> Option<&'d Named<PlaceDecl>> {
+        let known = || places.iter().map(|place| &*place.name);
+        if places.is_empty() {
+            let hint = "`sitectl rules upgrade DIR` moves the rules to a release that has them";
+            self.diagnostics.error("unknown-place", &step.place, "the pack has no places for steps", hint);
+            return None;
+        }
+        let Some(at) = &step.value.at else {
+            let hint = format!("add `.at(\"…\")` with one of {}", Vec::from_iter(known()).join(", "));
+            self.diagnostics.error("step", &step.place, format!("step `{}` has no place", step.name), hint);
+            return None;
+        };
+        let found = places.iter().find(|place| place.name == at.name);
+        if found.is_none() {
+            self.diagnostics.unknown("unknown-place", &at.place, "place", &at.name, known());
+        }
+        found
+    }
+
+    fn step(&mut self, decl: &Named<StepDecl>, at: &Named<PlaceDecl>, blocks: &[Block], rules: &Pack) -> Option<Step> {
+        let is_plain = |letter: char| letter.is_ascii_alphanumeric() || ['_', '-'].contains(&letter);
+        if decl.name.is_empty() || decl.name.len() > MAX_NAME || !decl.name.chars().all(is_plain) {
+            let hint = format!("write up to {MAX_NAME} letters, digits, `_` and `-`");
+            self.diagnostics.error("step", &decl.place, "this is not a name for a step", hint);
+        }
+        let applies = self.applies(decl, at);
+        let work = match (&decl.value.counts, &decl.value.asks_for) {
+            (Some(counter), _) => self.counting(decl, counter, rules),
+            (None, Some(what)) => self.asking(decl, what, &at.name, blocks),
+            (None, None) => self.waiting(decl, at, rules).map(Work::Waits),
+        };
+        let suffix = if decl.value.is_once { ONCE } else { "" };
+        Some(Step {
+            name: decl.name.clone(),
+            place: decl.place.clone(),
+            at: at.name.clone(),
+            record: format!("{STEP_RECORDS}{}{suffix}", decl.name).into(),
+            applies: applies?,
+            repeats: at.value.repeats && !decl.value.is_once,
+            work: work?,
+        })
+    }
+
+    /// Joins the conditions of the place and the step. A step whose `passes_when` holds has nothing to do, unless it
+    /// has to remember that.
+    fn applies(&mut self, decl: &Named<StepDecl>, at: &Named<PlaceDecl>) -> Option<Guard> {
+        let of_place = at.value.conditions.iter().map(|guard| (guard, Polarity::When));
+        let own = decl.value.conditions.iter().map(|(guard, polarity)| (guard, *polarity));
+        let until = decl.value.until.iter().filter(|_| !decl.value.is_once).map(|guard| (guard, Polarity::Unless));
+        let mut conditions = Vec::new();
+        let mut texts = Vec::new();
+        for (guard, polarity) in of_place.chain(own).chain(until) {
+            let guard = self.host_guard(guard)?;
+            self.check_facts(&guard.expr, &guard.place, at);
+            conditions.push(guard.condition(polarity));
+            texts.push(format!("{} {}", if polarity == Polarity::When { "when" } else { "unless" }, guard.text));
+        }
+        let all = match conditions.len() {
+            0 => Expr::Bool(true),
+            1 => conditions.remove(0),
+            _ => Expr::apply(Op::And, conditions),
+        };
+        Some(Guard::made(&decl.place, texts.join(", "), all))
+    }
+
+    /// Reports a fact that says nothing at the step's place, so that a condition on it would never apply.
+    fn check_facts(&mut self, expr: &Expr, place: &Place, at: &Named<PlaceDecl>) {
+        expr.walk(&mut |part| {
+            let Expr::Fact(read) = part else { return };
+            if let Some(lacking) = at.value.lacks.iter().find(|fact| *fact.name == *read.fact.id.name()) {
+                let message = format!("`{}` says nothing at the place `{}`", lacking.name, at.name);
+                self.diagnostics.error("step", place, message, lacking.value.clone());
+            }
+        });
+    }
+
+    fn counting(&mut self, decl: &Named<StepDecl>, counter: &Use, rules: &Pack) -> Option<Work> {
+        let step = &decl.value;
+        let waits = step.until.is_some() || step.limit.is_some() || step.reason.is_some() || step.passes_at_limit;
+        if waits || step.order.is_some() || step.asks_for.is_some() || step.times.is_some() {
+            self.diagnostics.error("step", &decl.place, "a step that counts does nothing else", "write two steps");
+        }
+        let own = || rules.lasting_counters().filter(|name| !name.starts_with(STEP_RECORDS));
+        if !own().any(|name| *name == *counter.name) {
+            let declare = || format!("declare it with `counter(\"{}\").kept_for_good()`", counter.name);
+            let hint = did_you_mean(&counter.name, own(), declare);
+            let message = format!("there is no lasting counter `{}`", counter.name);
+            self.diagnostics.error("unknown-counter", &counter.place, message, hint);
+            return None;
+        }
+        Some(Work::Counts(counter.name.clone()))
+    }
+
+    fn asking(&mut self, decl: &Named<StepDecl>, what: &Use, at: &str, blocks: &[Block]) -> Option<Work> {
+        let step = &decl.value;
+        if step.until.is_some() || step.order.is_some() {
+            let message = "a step that asks for something neither waits nor orders work";
+            self.diagnostics.error("step", &decl.place, message, "write two steps");
+        } else if step.limit.is_some() || step.passes_at_limit {
+            let message = format!("`{}` has the time limits of the shipped rules", what.name);
+            self.diagnostics.error("step", &decl.place, message, "remove `.sla(…)` and `.passes_at_limit()`");
+        }
+        if let Some((times, place)) = &step.times
+            && !(1..=MAX_TIMES).contains(times)
+        {
+            self.diagnostics.error("limit", place, format!("a step asks 1 to {MAX_TIMES} times"), "write `.times(2)`");
+        }
+        let mut offered: Vec<&str> = offers_at(blocks, at).map(|offer| &*offer.name).collect();
+        offered.sort_unstable();
+        offered.dedup();
+        if !offered.contains(&&*what.name) {
+            let hint = did_you_mean(&what.name, offered.iter().copied(), || match offered.as_slice() {
+                [] => "a step here can only wait or order work".to_owned(),
+                all => format!("it can ask for {}", all.join(", ")),
+            });
+            let message = format!("a step at `{at}` cannot ask for `{}`", what.name);
+            self.diagnostics.error("step", &what.place, message, hint);
+            return None;
+        }
+        let times = step.times.as_ref().map_or(1, |(times, _)| *times);
+        let reason = step.reason.as_ref().map(|reason| format!("{reason}; step `{}`", decl.name).into());
+        Some(Work::Asks { what: what.name.clone(), times, reason })
+    }
+
+    fn waiting(&mut self, decl: &Named<StepDecl>, at: &Named<PlaceDecl>, rules: &Pack) -> Option<Waiting> {
+        let step = &decl.value;
+        let name = &decl.name;
+        if let Some((_, place)) = &step.times {
+            self.diagnostics.error("misplaced-verb", place, "`times` is for `asks_for`", "remove it");
+        }
+        if step.until.is_none() && step.order.is_none() && !step.passes_at_limit && step.conditions.is_empty() {
+            let hint = "add `.passes_when(|h| …)`, `.orders(…)`, `.asks_for(…)` or `.passes_at_limit()`";
+            self.diagnostics.error("step", &decl.place, format!("no host would ever pass step `{name}`"), hint);
+        }
+        let lasting_condition = step.until.as_ref().filter(|_| step.is_once).and_then(|guard| self.host_guard(guard));
+        if let Some(guard) = &lasting_condition {
+            self.check_facts(&guard.expr, &guard.place, at);
+        }
+        let order = self.order(step, at, rules);
+        let reason = step.reason.as_deref().filter(|reason| !reason.trim().is_empty());
+        if reason.is_none() {
+            let message = format!("step `{name}` does not say what it waits for");
+            self.diagnostics.error("no-reason", &decl.place, message, "add `.waits(\"Waiting for …\")`");
+        }
+        let Some((limit, place)) = &step.limit else {
+            let message = format!("step `{name}` has no time limit");
+            self.diagnostics.error("no-sla", &decl.place, message, "add `.sla(hours(4))`");
+            return None;
+        };
+        self.check_unit(place, *limit);
+        if !(1..=MAX_DAYS * 86_400).contains(limit) {
+            let message = format!("the time limit of a step is between a second and {MAX_DAYS} days");
+            self.diagnostics.error("limit", place, message, "write `.sla(hours(4))`");
+        }
+        Some(Waiting {
+            reason: format!("{}; step `{name}`, limit {}", reason?, with_units(*limit)).into(),
+            limit: *limit,
+            orders_harm: step
+                .order
+                .as_ref()
+                .is_some_and(|order| rules.declared_impact(&order.name.name) != Impact::Harmless),
+            order,
+            has_condition: step.until.is_some(),
+            lasting_condition,
+            passes_at_limit: step.passes_at_limit,
+        })
+    }
+
+    fn order(&mut self, step: &StepDecl, at: &Named<PlaceDecl>, rules: &Pack) -> Option<Calls> {
+        let order = step.order.as_ref()?;
+        let Named { name, place, .. } = &order.name;
+        if !name.starts_with(SITE_ORDERS) {
+            let message = format!("a step orders only the site's own work, whose names begin with `{SITE_ORDERS}`");
+            let hint = "declare it with `action(\"site.NAME\")`, or use `.asks_for(…)` for the controller's work";
+            self.diagnostics.error("step", place, message, hint);
+            return None;
+        }
+        if at.value.is_shared_with_tenants && rules.declared_impact(name) != Impact::Harmless {
+            let message = format!("a tenant can have the host at `{}`, and `{name}` is not harmless", at.name);
+            self.diagnostics.error("step", place, message, "order it at a place where no tenant can get the host");
+        }
+        let calls = self.calls(std::slice::from_ref(order), rules);
+        for argument in &calls.computed {
+            self.check_facts(&argument.expr, place, at);
+        }
+        Some(calls)
+    }
+}
+
+fn described(step: &Step, decl: &StepDecl) -> SiteStep {
+    let mut summary = vec![format!("at {}", step.at)];
+    if !step.applies.text.is_empty() {
+        summary.push(step.applies.text.to_string());
+    }
+    let mut limit = None;
+    match &step.work {
+        Work::Asks { what, times: 1, .. } => summary.push(format!("asks for {what}")),
+        Work::Asks { what, times, .. } => summary.push(format!("asks for {what}, {times} times")),
+        Work::Counts(counter) => summary.push(format!("counts {counter}")),
+        Work::Waits(waiting) => {
+            limit = Some(waiting.limit);
+            summary.extend(waiting.lasting_condition.iter().map(|guard| format!("passes when {}", guard.text)));
+            summary.push(format!("waits \"{}\"", waiting.reason));
+            for order in waiting.order.iter().flat_map(|calls| &calls.actions) {
+                let fixed = order.args.iter().map(|(name, value)| format!("{name}: {value}"));
+                let computed = waiting.order.iter().flat_map(|calls| &calls.computed).map(|one| one.describe());
+                summary.push(format!("orders {} ({})", order.name, Vec::from_iter(fixed.chain(computed)).join(", ")));
+            }
+        }
+    }
+    if decl.passes_at_limit {
+        summary.push("passes at its limit".to_owned());
+    }
+    if decl.is_once {
+        summary.push("once for each host".to_owned());
+    }
+    SiteStep {
+        name: step.name.clone(),
+        at: step.at.clone(),
+        repeats: step.repeats,
+        record: step.record.clone(),
+        limit,
+        passes_at_limit: decl.passes_at_limit,
+        summary,
+    }
+}
