@@ -29,6 +29,8 @@ pub(super) struct Host<'a> {
     pub(super) used: Use,
     /// Its BMCs were read in its present state, and with the present catalogue.
     pub(super) is_read: bool,
+    /// The rules keep automatic updates from it. An offer would make the other hosts wait for its trial.
+    pub(super) is_pinned: bool,
     pub(super) standing: &'a Standing,
 }
 
@@ -43,7 +45,7 @@ impl Host<'_> {
         };
         let is_stopped = own.iter().any(|one| progress.stopped_by(one).is_some() || has_failed(one));
         let is_possible = self.is_read && self.standing.fault.is_empty() && own.iter().all(|one| !one.by_hand);
-        (is_possible && !updates.is_empty() && !is_stopped).then_some(updates)
+        (is_possible && !self.is_pinned && !updates.is_empty() && !is_stopped).then_some(updates)
     }
 }
 
@@ -102,8 +104,14 @@ mod tests {
         let mut trying = standing.clone();
         trying.tried.insert(UPDATE.to_owned());
         let of = |used: Use| if used == Updating { &trying } else { &standing };
-        let host =
-            |&used: &Use| Host { instance_type: "t", is_free: used != Rented, used, is_read: true, standing: of(used) };
+        let host = |&used: &Use| Host {
+            instance_type: "t",
+            is_free: used != Rented,
+            used,
+            is_read: true,
+            is_pinned: false,
+            standing: of(used),
+        };
         let all = offers(&Vec::from_iter(uses.iter().map(host)), progress, percent_free);
         (0..uses.len()).filter(|place| !all[*place].is_empty()).collect()
     }

@@ -36,6 +36,7 @@ use crate::{
         trials::{after_survey, follow},
     },
     periodic_work,
+    rule_packs::{Blocker, unallocatable},
     site::Site,
 };
 
@@ -192,7 +193,9 @@ impl UpdateWatch {
         let state = &record.life.state;
         let is_withheld = || {
             let snapshot = facts::snapshot(record, switches, Timestamp::now());
+            // A host that the rules keep from tenants could never prove its update.
             rules.prevented_by(Prevented::Allocation, &snapshot).is_some()
+                || matches!(unallocatable(&rules, record, &snapshot), Some(Blocker::Rules(_)))
         };
         let is_free = rules.is_for(Purpose::Free, state);
         let is_in_use = rules.is_for(Purpose::InUse, state);
@@ -255,6 +258,7 @@ impl UpdateWatch {
                 is_free: record.instance.is_none(),
                 used: self.use_of(record, standing, &switches),
                 is_read: standing.is_fresh(record) && standing.catalogue == digest,
+                is_pinned: standing.outdated().next().is_some() && self.is_pinned(record),
                 standing,
             });
         }
@@ -262,6 +266,11 @@ impl UpdateWatch {
         for (standing, offered) in standings.iter_mut().zip(offers) {
             standing.offered = offered;
         }
+    }
+
+    fn is_pinned(&self, record: &HostRecord) -> bool {
+        let snapshot = facts::snapshot(record, self.site.switches(), Timestamp::now());
+        self.site.packs().rules().of(record).pins_firmware(&snapshot)
     }
 
     /// Returns the share of a type's free hosts that gets no offer.
