@@ -58,7 +58,7 @@ state("Assigned/Off").sla(hours(1)).go("Assigned/Ready").does("redfish.power_off
         Vec::from_iter(causes.iter().map(headline)),
         [
             "mine.rhai:2 can now destroy a host, by sending it to Decommissioning/SuppressingSiteExplorer",
-            "mine.rhai:1 can now interrupt or restart, by redfish.power_off later in Assigned/Off",
+            "mine.rhai:1 can now interrupt a tenant",
             " has a new state",
         ]
     );
@@ -79,7 +79,7 @@ fn an_edit_is_not_blamed_for_another_that_lies_behind_it() {
     let causes = compare(&small::load(&before), &small::load(PACK), impact).causes;
     assert_eq!(
         Vec::from_iter(causes.iter().map(headline)),
-        ["rules.rhai:11 can now interrupt or restart, by redfish.power_off", "rules.rhai:8 can now go to Off"]
+        ["rules.rhai:11 can now do redfish.power_off", "rules.rhai:8 can now go to Off"]
     );
 }
 
@@ -93,7 +93,7 @@ fn an_action_that_is_taken_from_an_arm_is_not_summed_up() {
 #[test]
 fn a_removed_arm_is_named_by_its_old_line() {
     let causes = causes_in_small_pack("    .wait(\"Frozen\").when(|h| is_frozen(h))\n", "");
-    assert_eq!(headline(&causes[0]), "rules.rhai:4 can now interrupt or restart, by redfish.power_off later in Off");
+    assert_eq!(headline(&causes[0]), "rules.rhai:4 can now go to Draining");
     assert!(causes[0].removed);
 }
 
@@ -153,4 +153,52 @@ fn a_harm_that_needs_a_later_request_is_told_too() {
     let edited = pack.replace("h.instance.deletion_requested", "!h.sensors.leaks.is_empty()");
     let causes = compare(&small::load(pack), &small::load(&edited), impact).causes;
     assert_eq!(headline(&causes[0]), format!("rules.rhai:5 can now {}", Harm::EndsInstance.consequence()));
+}
+
+#[test]
+fn the_first_line_names_an_offer_or_a_held_up_request_and_no_harm_to_a_free_host() {
+    for (rule, wanted) in [
+        (
+            r#"within("Failed").go("Validation/RebootHost").when(|h| h.host.rack == "r2" && !h.instance.present)"#,
+            "can now go to Validation/RebootHost",
+        ),
+        (
+            r#"within("Failed").go("Ready").when(|h| h.state.elapsed > hours(1) && !h.instance.present).clears_failure()"#,
+            "can now offer a host that has failed, by sending it to Ready",
+        ),
+        (
+            r#"within("Assigned/Ready").wait("Window").when(|h| reprovisioning_approved(h) && h.site.weekday != "sunday")"#,
+            "can now hold up a tenant's release or restart",
+        ),
+    ] {
+        let causes = from_shipped(&with_file(&format!(r#"any_state("mine").{rule};"#))).causes;
+        assert_eq!(headline(&causes[0]), format!("mine.rhai:1 {wanted}"));
+    }
+}
+
+#[test]
+fn a_state_of_the_site_does_not_empty_the_invariants_on_the_hand_over() {
+    let rules = with_file(
+        r#"any_state("approval").within("Ready").go("Approval").when(|h| h.instance.present && h.host.rack == "r1");
+        state("Approval").sla(hours(4)).go("Assigned/WaitingForNetworkSegmentToBeReady");
+        any_state("settle").within("Assigned/WaitingForNetworkConfig").go("Assigned/Settling").when(|h| h.host.rack == "r2");
+        state("Assigned/Settling").sla(minutes(30)).go("Assigned/WaitingForRebootToReady");"#,
+    );
+    let violated = rules.prove(impact).into_iter().filter(|proof| matches!(proof.verdict, Verdict::Violated(_)));
+    assert_eq!(
+        Vec::from_iter(violated.map(|proof| proof.never.to_string())),
+        ["An instance goes on before its DPUs run its network", "A tenant gets a host whose SuperNICs are not locked"]
+    );
+}
+
+#[test]
+fn a_violation_blames_no_edit_that_it_does_not_need() {
+    let shipped = load(&files()).unwrap();
+    let rules = with_file(
+        r#"never("A held host is wiped").does("scout.clean").when(|h| "hold=legal" in h.host.labels);
+        alert("Hold", ["PreventInstanceDeletion"], "Legal hold").when(|h| "hold=legal" in h.host.labels);"#,
+    );
+    let proof = rules.prove(impact).into_iter().find(|proof| proof.never.contains("held host")).unwrap();
+    let Verdict::Violated(found) = proof.verdict else { panic!("{proof:?}") };
+    assert!(!found.compared_with(&shipped).needs_edit(&rules, &shipped));
 }

@@ -1,14 +1,17 @@
 //! What a pack is compared with, to tell the violations that an edit brings from those that it inherits.
 
-use std::{cell::OnceCell, sync::Arc};
+use std::{cell::OnceCell, collections::BTreeMap, sync::Arc};
 
-use rules::{Harm, HarmProof, HarmSite, Proof, RuleSet, Verdict, Violation};
+use rules::{Harm, HarmProof, HarmSite, LoadOptions, Proof, RuleSet, SHIPPED_DIR, Verdict, Violation};
 
 use super::{
     files::load_pack_files,
     recent_proofs::{Answer, ask_prover, impact},
     shipped::ShippedPack,
 };
+
+/// The file that has the shipped invariants.
+const INVARIANTS: &str = "never_unchecked.rhai";
 
 /// What a pack is compared with. A violation that the baseline has too is a warning, and any other is a fault.
 #[derive(Debug, Clone, Copy)]
@@ -84,11 +87,35 @@ impl<'a> Inheritance<'a> {
     /// Returns a violation of an invariant that the baseline does not have. `first` is that of the verdict.
     pub(super) fn new_violation(&self, proof: &Proof, first: &Violation) -> Option<Violation> {
         let was_violated = self.verdicts_on(proof).iter().any(|former| matches!(former, Verdict::Violated(_)));
+        if let Some(pack) = self.with_shipped_invariants(proof) {
+            return self.rules.new_violation(proof, &pack, impact, self.exempt_rules);
+        }
         match self.pack() {
             Some(pack) if pack.hash() == self.rules.hash() && was_violated => None,
             Some(pack) if was_violated => self.rules.new_violation(proof, pack, impact, self.exempt_rules),
             _ => Some(first.clone()),
         }
+    }
+
+    /// Returns the baseline with this release's invariants, if `proof` is of one of those and the baseline has older ones.
+    /// A release can make its invariants stricter, and what they then find in a site's rules is not new.
+    fn with_shipped_invariants(&self, proof: &Proof) -> Option<RuleSet> {
+        let pack = self.pack()?;
+        let shipped = ShippedPack::current().scripts().into_iter().find(|file| file.path == INVARIANTS)?;
+        let path = if pack.is_layered() { format!("{SHIPPED_DIR}{INVARIANTS}") } else { INVARIANTS.to_owned() };
+        let is_current = pack.sources().get(path.as_str()).is_some_and(|text| **text == *shipped.text);
+        if is_current || !shipped.text.contains(&format!("never(\"{}\")", proof.never)) {
+            return None;
+        }
+        let mut files =
+            BTreeMap::from_iter(pack.sources().iter().map(|(path, text)| (path.to_string(), text.to_string())));
+        files.insert(path, shipped.text);
+        let options = LoadOptions {
+            timeouts: pack.timeouts().map(|(name, seconds)| (name.to_owned(), seconds)).collect(),
+            limits: pack.limits().map(|(name, limit)| (name.to_owned(), limit)).collect(),
+            known_actions: None,
+        };
+        rules::load_files(files, &options).ok()
     }
 
     /// Returns the baseline's verdicts on the invariants with the same name.
