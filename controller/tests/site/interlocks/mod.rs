@@ -27,7 +27,7 @@ use crate::support::{ManagedSite, host, settings, shipped_pack};
 const RENTED: &str = "|h| h.instance.present && !h.instance.deletion_requested";
 
 /// Evaluates host `n` until it stays where it is.
-async fn settle_with(site: &ManagedSite, n: usize, settings: ReconcileSettings) {
+pub(crate) async fn settle_with(site: &ManagedSite, n: usize, settings: ReconcileSettings) {
     let reconciler = site.reconciler(settings);
     for _ in 0..50 {
         if let app::Evaluated::Stays(_) | app::Evaluated::Gone = reconciler.evaluate(&host(n)).await.unwrap() {
@@ -37,12 +37,12 @@ async fn settle_with(site: &ManagedSite, n: usize, settings: ReconcileSettings) 
     panic!("host-{n} keeps moving: {:?}", site.path(n).await);
 }
 
-async fn settle(site: &ManagedSite, n: usize) {
+pub(crate) async fn settle(site: &ManagedSite, n: usize) {
     settle_with(site, n, settings()).await;
 }
 
 /// Lets the DPUs of host `n` confirm, and its image report each boot, until it stays in a state.
-async fn reach(site: &ManagedSite, n: usize, state: &str, settings: impl Fn() -> ReconcileSettings) {
+pub(crate) async fn reach(site: &ManagedSite, n: usize, state: &str, settings: impl Fn() -> ReconcileSettings) {
     for _ in 0..50 {
         settle_with(site, n, settings()).await;
         assert_eq!(hold(site, n).await, None, "on the way to {state}");
@@ -56,7 +56,7 @@ async fn reach(site: &ManagedSite, n: usize, state: &str, settings: impl Fn() ->
 }
 
 /// Gives the first `count` hosts to a tenant.
-async fn rent(site: &ManagedSite, count: usize) -> Vec<common::InstanceId> {
+pub(crate) async fn rent(site: &ManagedSite, count: usize) -> Vec<common::InstanceId> {
     let (vpc, mut instances) = (site.create_vpc().await, Vec::new());
     for n in 1..=count {
         instances.push(site.create_instance(n, &vpc).await);

@@ -7,5 +7,6 @@ mod editor;
 mod harms;
 mod pulled;
 mod replay;
+mod site_directory;
 mod tools;
 mod views;

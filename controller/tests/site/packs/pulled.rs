@@ -7,7 +7,7 @@ use proto::site::{ApplyRulesRequest, RuleFile};
 use crate::support::{Daemon, change_pack, config, copy_pack, start};
 
 /// What `sitectl rules` prints, which has to have these words and this exit code.
-async fn rules(dir: &Path, daemon: &Daemon, line: &str, code: i32, words: &str) -> String {
+pub(super) async fn rules(dir: &Path, daemon: &Daemon, line: &str, code: i32, words: &str) -> String {
     let mut command = Command::new(env!("CARGO_BIN_EXE_sitectl"));
     command.current_dir(dir).env("SITECTL_CONTROLLER", daemon.url()).arg("rules").args(line.split(' '));
     let output = tokio::task::spawn_blocking(move || command.output().unwrap()).await.unwrap();

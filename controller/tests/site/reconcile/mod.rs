@@ -36,6 +36,7 @@ mod restarts;
 mod results;
 mod sensors;
 mod services;
+mod site_steps;
 mod tenants;
 mod uefi_passwords;
 mod unanswered;

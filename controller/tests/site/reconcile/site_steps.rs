@@ -1,0 +1,323 @@
+//! Each example of `rules/examples` has its effect on a site.
+
+use std::{sync::Arc, time::Duration};
+
+use ::store::PackFile;
+use app::{drivers::Driver as _, updates::UpdateWatch};
+use controller::{Catalogue, Proposal, ReconcileSettings, read_pack_dir};
+use fleet::{FailureRecord, Transition, config::FirmwareUpdateSettings, hardware::Standing};
+use proto::{
+    forge::{self, forge_server::Forge as _},
+    site::{self, site_server::Site as _},
+};
+use tonic::Request;
+use types::Timestamp;
+
+use super::firmware::{BIOS, Shelf};
+use crate::{
+    interlocks::{reach, rent, settle, settle_with},
+    support::{ManagedSite, TENANT, allocation, bare_site, eventually, host, interface, settings},
+};
+
+const DAY: Duration = Duration::from_secs(86_400);
+
+/// Returns an example with its tests, for the tenant of the test's site.
+fn example(name: &str) -> Vec<PackFile> {
+    let files = read_pack_dir(&testbed::workspace().join("rules/examples").join(name)).unwrap();
+    let for_tenant = |file: PackFile| PackFile { text: file.text.replace("acme", TENANT), ..file };
+    files.into_iter().map(for_tenant).collect()
+}
+
+/// Returns the rules of an example with one text replaced.
+fn edited(name: &str, old: &str, new: &str) -> Vec<PackFile> {
+    let mut files = example(name);
+    files.retain(|file| file.path.ends_with(".rhai"));
+    assert!(files[0].text.contains(old));
+    files[0].text = files[0].text.replace(old, new);
+    files
+}
+
+async fn apply(site: &ManagedSite, files: Vec<PackFile>) {
+    let verdict = site.packs.apply(Proposal { files, force: true, ..Proposal::default() }).await.unwrap();
+    assert!(verdict.applied, "{verdict:?}");
+}
+
+async fn site_with(files: Vec<PackFile>) -> ManagedSite {
+    let site = ManagedSite::start(2, "Ready").await;
+    site.acknowledge_all(1).await;
+    site.acknowledge_all(2).await;
+    apply(&site, files).await;
+    site
+}
+
+/// Evaluates the first host often enough for its steps to begin, order or pass, and returns why it waits.
+async fn reason(site: &ManagedSite) -> String {
+    for _ in 0..4 {
+        settle(site, 1).await;
+    }
+    site.explain(1).await.reason
+}
+
+async fn assert_waits(site: &ManagedSite, words: &str) {
+    let reason = reason(site).await;
+    assert!(reason.contains(words), "{}: {reason}", site.state(1).await);
+}
+
+/// Returns the open work orders, each with its arguments.
+async fn orders(site: &ManagedSite) -> Vec<String> {
+    let listed = site.operators.list_work(Request::new(site::ListWorkRequest::default())).await.unwrap().into_inner();
+    let in_words = |order: site::WorkOrder| {
+        let mut arguments = Vec::from_iter(order.arguments.into_iter().map(|(name, given)| match given.value {
+            Some(site::work_argument::Value::Text(text)) => format!("{name}={text}"),
+            other => format!("{name}={other:?}"),
+        }));
+        arguments.sort();
+        format!("{} {}", order.action, arguments.join(" "))
+    };
+    listed.orders.into_iter().map(in_words).collect()
+}
+
+async fn finish(site: &ManagedSite, order: &str) {
+    site.event("work_done", &[("action", order)]).await.unwrap();
+}
+
+async fn label(site: &ManagedSite, key: &str, value: &str) {
+    let set = [(key.to_owned(), value.to_owned())].into();
+    let request = site::LabelHostRequest { host: "host-1".into(), set, ..Default::default() };
+    site.operators.label_host(Request::new(request)).await.unwrap();
+}
+
+/// Fails the first host with its counters, as the end of a validation would.
+async fn fail_validation(site: &ManagedSite) {
+    let now = Timestamp::now();
+    let failure = Some(FailureRecord { cause: "MachineValidation".to_owned(), dpu: None, at: now });
+    let counters = site.record(1).await.life.counters;
+    site.go(&host(1), Transition { to: "Failed".into(), counters, failure, ..Default::default() }, now).await;
+}
+
+#[tokio::test]
+async fn a_tenant_gets_its_host_once_the_service_has_approved_and_can_withdraw_before() {
+    let site = site_with(example("approval")).await;
+    let vpc = site.create_vpc().await;
+    site.create_instance(1, &vpc).await;
+    assert_waits(&site, "Waiting for billing to approve the tenant; step `approval`, limit 4 h").await;
+    assert_eq!(orders(&site).await, ["site.approve tenant=tenant-a"]);
+    site.event("work_failed", &[("action", "site.approve"), ("reason", "no credit")]).await.unwrap();
+    reason(&site).await;
+    assert!(site.record(1).await.host.use_admin_network);
+
+    site.create_instance(2, &vpc).await;
+    for _ in 0..3 {
+        settle(&site, 2).await;
+    }
+    site.event_of(2, "work_done", &[("action", "site.approve")]).await.unwrap();
+    reach(&site, 2, "Assigned/Ready", settings).await;
+
+    let waiting = site.record(1).await.instance.unwrap().id;
+    site.release(&waiting.into()).await.unwrap();
+    reach(&site, 1, "WaitingForCleanup/HostCleanup", settings).await;
+}
+
+#[tokio::test]
+async fn a_host_is_burnt_in_once_and_no_tenant_gets_it_meanwhile() {
+    let site = site_with(example("burn_in")).await;
+    label(&site, "burn_in", "yes").await;
+    let vpc = site.create_vpc().await;
+    let refusal = site.allocate(allocation(1, vec![interface(&vpc.prefixes[0])])).await.unwrap_err();
+    assert!(refusal.message().contains("being burnt in"), "{refusal:?}");
+    assert_waits(&site, "The host is being burnt in").await;
+    assert_eq!(orders(&site).await, ["site.burn_in hours=Some(Number(24))"]);
+
+    finish(&site, "site.burn_in").await;
+    assert_waits(&site, "Nothing is requested").await;
+    site.create_instance(1, &vpc).await;
+    reach(&site, 1, "Assigned/Ready", settings).await;
+    assert!(site.explain(1).await.lasting_counters.contains_key("step.burn_in.once"));
+}
+
+#[tokio::test]
+async fn no_tenant_gets_a_host_whose_burn_in_is_open_although_its_step_is_gone() {
+    let site = site_with(example("burn_in")).await;
+    let vpc = site.create_vpc().await;
+    label(&site, "burn_in", "yes").await;
+    assert_waits(&site, "being burnt in").await;
+    label(&site, "burn_in", "no").await;
+    assert_waits(&site, "being burnt in").await;
+
+    let order = site.record(1).await.work[0].id.to_string();
+    let take = site::TakeWorkRequest { order, holder: "stress".into(), lease_seconds: 0 };
+    site.operators.take_work(Request::new(take)).await.unwrap();
+    apply(&site, example("ticket")).await;
+    let refusal = site.allocate(allocation(1, vec![interface(&vpc.prefixes[0])])).await.unwrap_err();
+    assert!(refusal.message().contains("`site.burn_in` is still open"), "{refusal:?}");
+    site.event("work_failed", &[("action", "site.burn_in"), ("reason", "stopped")]).await.unwrap();
+    site.create_instance(1, &vpc).await;
+}
+
+#[tokio::test]
+async fn a_step_does_not_pass_at_its_limit_while_its_destroying_order_is_open() {
+    let mut files = edited("approval", ".within(hours(4))", ".destroys()");
+    files[0].text = files[0].text.replace(".sla(hours(4))", ".sla(seconds(1)).passes_at_limit()");
+    let site = site_with(files).await;
+    site.create_instance(1, &site.create_vpc().await).await;
+    reason(&site).await;
+    tokio::time::sleep(Duration::from_secs(1)).await;
+    assert_waits(&site, "step `approval`").await;
+    finish(&site, "site.approve").await;
+    reach(&site, 1, "Assigned/Ready", settings).await;
+}
+
+#[tokio::test]
+async fn a_step_that_was_absent_during_a_tenancy_runs_again() {
+    let site = site_with(edited("burn_in", ".once()", "")).await;
+    label(&site, "burn_in", "yes").await;
+    reason(&site).await;
+    finish(&site, "site.burn_in").await;
+    assert_waits(&site, "Nothing is requested").await;
+
+    apply(&site, example("ticket")).await;
+    rent(&site, 1).await;
+    assert_eq!(site.record(1).await.life.counters.get("step.burn_in"), None);
+}
+
+#[tokio::test]
+async fn a_failure_opens_one_ticket() {
+    let site = site_with(example("ticket")).await;
+    fail_validation(&site).await;
+    assert_waits(&site, "Opening a ticket").await;
+    assert_eq!(orders(&site).await, ["site.open_ticket cause=MachineValidation rack="]);
+    finish(&site, "site.open_ticket").await;
+    assert_waits(&site, "An operator is needed").await;
+    assert_eq!(orders(&site).await, [""; 0]);
+}
+
+#[tokio::test]
+async fn a_failed_validation_is_repeated_twice() {
+    let site = site_with(example("repeat_validation")).await;
+    let validating =
+        || ReconcileSettings { site: rules::Site { machine_validation: true, ..bare_site() }, ..settings() };
+    let mut states = Vec::new();
+    for _ in 0..3 {
+        fail_validation(&site).await;
+        settle_with(&site, 1, validating()).await;
+        states.push(site.state(1).await);
+    }
+    assert_eq!(states, ["Validation/MachineValidating", "Validation/MachineValidating", "Failed"]);
+}
+
+#[tokio::test]
+async fn idle_hosts_take_turns_for_their_monthly_validation() {
+    let site = site_with(example("monthly_validation")).await;
+    let validating =
+        || ReconcileSettings { site: rules::Site { machine_validation: true, ..bare_site() }, ..settings() };
+    site.put_in_state_at(&host(1), "Ready", Timestamp::now().before(29 * DAY)).await;
+    assert_waits(&site, "Nothing is requested").await;
+    for n in [1, 2] {
+        site.put_in_state_at(&host(n), "Ready", Timestamp::now().before(31 * DAY)).await;
+        settle_with(&site, n, validating()).await;
+    }
+    assert_eq!([site.state(1).await, site.state(2).await], ["Validation/MachineValidating", "Ready"]);
+    site.create_instance(2, &site.create_vpc().await).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_host_with_pinned_firmware_leaves_the_update_to_another() {
+    assert_only_the_second_host_is_updated(example("pinned_firmware")).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn so_does_a_withheld_host_which_could_not_prove_it() {
+    let function = "fn firmware_is_pinned(h) {";
+    let withholding = r#"withhold("Pinned", |h| is_pinned(h)); fn is_pinned(h) {"#;
+    assert_only_the_second_host_is_updated(edited("pinned_firmware", function, withholding)).await;
+}
+
+/// Applies the rules to two outdated hosts, of which the first has the label `firmware=pinned`.
+async fn assert_only_the_second_host_is_updated(files: Vec<PackFile>) {
+    let switches = rules::Site { firmware_check: true, ..bare_site() };
+    let site = ManagedSite::of_vendors(&["dell", "dell"], false, "Ready").await.with_boot_switches(switches);
+    apply(&site, files).await;
+    label(&site, "firmware", "pinned").await;
+    let shelf = Shelf::new();
+    let uefi = format!("{{component: uefi, version: 2.7.5, files: [{}]}}", shelf.file("bios.exe", BIOS, "2.7.5"));
+    let hosts = format!("hosts: [{{vendor: dell, components: [{{component: bmc, version: any}}, {uefi}]}}]");
+    let firmware = site.reconciler(settings()).firmware();
+    firmware.use_catalogue(Catalogue::clone(&shelf.settings(&hosts).firmware));
+    let mut automatic = FirmwareUpdateSettings::default();
+    automatic.automatic = true;
+    let bmc = Arc::new(bmc::Redfish::new(&bmc::RedfishSettings::default()).unwrap());
+    UpdateWatch::new(&site.app, bmc, firmware, automatic).one_by_one().pass().await.unwrap();
+
+    let is_offered = async |n| !Standing::of(&site.record(n).await).unwrap().offered.is_empty();
+    assert_eq!([is_offered(1).await, is_offered(2).await], [false, true]);
+}
+
+#[tokio::test]
+async fn an_update_waits_for_its_tenants_window_and_a_restart_does_not() {
+    // The epoch began on a Thursday. The window is three days away, whenever this test runs.
+    let today = std::time::UNIX_EPOCH.elapsed().unwrap().as_secs() / DAY.as_secs();
+    let days = ["sunday", "monday", "tuesday", "wednesday", "thursday", "friday", "saturday"];
+    let far_day = days[usize::try_from(today % 7).unwrap()];
+    let site = site_with(edited("update_window", "sunday", far_day)).await;
+    let instance = rent(&site, 1).await.remove(0);
+    site.request("host_reprovision", &[("approved", "true")]).await.unwrap();
+    assert_waits(&site, "update window; step `update_window`").await;
+
+    let restarts = site.bmc(1).resets().len();
+    let restart = forge::InstancePowerRequest { instance_id: Some(instance), ..Default::default() };
+    site.forge.invoke_instance_power(Request::new(restart)).await.unwrap();
+    assert_waits(&site, "update window").await;
+    assert_eq!(site.bmc(1).resets().len(), restarts + 1);
+
+    let window = r#"== "sunday" && h.site.local_time >= hours(2) && h.site.local_time < hours(5)"#;
+    apply(&site, edited("update_window", window, &format!("!= \"{far_day}\""))).await;
+    reason(&site).await;
+    assert_ne!(site.state(1).await, "Assigned/Ready");
+}
+
+#[tokio::test]
+async fn a_tenants_disks_are_kept_until_the_limit() {
+    let site = site_with(example("keep_disks")).await;
+    let instance = rent(&site, 1).await.remove(0);
+    site.release(&instance).await.unwrap();
+    reach(&site, 1, "WaitingForCleanup/Init", settings).await;
+    assert_waits(&site, "are kept for a day").await;
+    assert!(site.record(1).await.instance.is_none());
+    assert_eq!(orders(&site).await, [""; 0]);
+
+    apply(&site, edited("keep_disks", "days(1)", "seconds(1)")).await;
+    let running = site.reconcile(settings());
+    eventually("the wipe", async || site.state(1).await == "WaitingForCleanup/HostCleanup").await;
+    running.stop().await;
+}
+
+#[tokio::test]
+async fn all_eight_examples_are_short_and_apply_together() {
+    let mut all = Vec::new();
+    for entry in std::fs::read_dir(testbed::workspace().join("rules/examples")).unwrap() {
+        let files = example(entry.unwrap().file_name().to_str().unwrap());
+        let (rules, tests): (Vec<_>, Vec<_>) = files.iter().partition(|file| file.path.ends_with(".rhai"));
+        assert!(rules.len() == 1 && rules[0].text.lines().count() <= 10 && tests.len() == 1, "{files:?}");
+        all.extend(files);
+    }
+    assert_eq!(all.len(), 16);
+    let site = site_with(all).await;
+    site.create_instance(1, &site.create_vpc().await).await;
+    assert_waits(&site, "step `approval`").await;
+}
+
+#[tokio::test]
+async fn a_reserved_host_is_refused_to_another_tenant_whatever_the_rules_offer() {
+    let mut files = read_pack_dir(&crate::support::shipped_pack()).unwrap();
+    files.retain(|file| !file.path.starts_with("tests/") && !file.path.starts_with("never_"));
+    let offer = r#"any_state("offer").within("Ready").go("Assigned/WaitingForNetworkSegmentToBeReady")
+        .when(|h| h.instance.present && !h.instance.deletion_requested && !h.host.cleaning_due && h.failure.cause == "");"#;
+    files.push(PackFile { path: "a.rhai".into(), text: offer.into() });
+    let site = site_with(files).await;
+    let vpc = site.create_vpc().await;
+    label(&site, "reserved", "globex").await;
+    let refusal = site.allocate(allocation(1, vec![interface(&vpc.prefixes[0])])).await.unwrap_err();
+    assert!(refusal.message().contains("reserved for another tenant"), "{refusal:?}");
+    label(&site, "reserved", TENANT).await;
+    site.create_instance(1, &vpc).await;
+}

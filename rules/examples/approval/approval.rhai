@@ -1,0 +1,7 @@
+// An outside service approves each tenant before it gets a host.
+extends("0.6.0");
+
+action("site.approve", #{ tenant: "text" }).within(hours(4));
+site_step("approval").at("before_hand_over")
+    .orders("site.approve", #{ tenant: |h| h.instance.tenant })
+    .waits("Waiting for billing to approve the tenant").sla(hours(4));

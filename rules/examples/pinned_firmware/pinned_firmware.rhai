@@ -1,0 +1,6 @@
+// A host with the label `firmware=pinned` gets no automatic update.
+extends("0.6.0");
+
+fn firmware_is_pinned(h) {
+    "firmware=pinned" in h.host.labels
+}

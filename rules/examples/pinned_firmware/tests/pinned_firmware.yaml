@@ -1,0 +1,6 @@
+cases:
+  - name: the label pins a host's firmware
+    facts: { host.labels: [firmware=pinned] }
+    expect: { pinned: true }
+  - name: other hosts are updated
+    expect: { pinned: false }
