@@ -23,6 +23,7 @@ mod no_effect;
 mod pack;
 mod proofs;
 mod purposes;
+mod site_directory;
 mod small;
 mod unknown;
 mod views;

@@ -3,9 +3,9 @@
 
 use std::fs;
 
-use rules::{Verdict, fact_dictionary, load_pack};
+use rules::{RuleSet, Verdict, fact_dictionary};
 
-use crate::proofs::shipped::{Files, files, impact, load};
+use crate::proofs::shipped::{Files, files, impact, load, load_site};
 
 fn manual() -> String {
     let root = testbed::workspace();
@@ -40,30 +40,37 @@ fn rhai_examples() -> Files {
     examples
 }
 
-fn pack() -> rules::RuleSet {
-    load_pack(&testbed::workspace().join("rules/managed_host")).unwrap_or_else(|faults| panic!("{faults}"))
+/// Only these pages teach whole packs. The examples of all others are a site's files.
+fn is_for_whole_pack(name: &str) -> bool {
+    name.starts_with("a_rule-language_") || name.starts_with("a_interlocks_")
 }
 
-fn shipped_with(examples: &[(String, String)]) -> rules::RuleSet {
-    load(&[&files(), examples].concat()).unwrap_or_else(|faults| panic!("{faults}"))
+fn shipped_with(examples: &[(String, String)]) -> RuleSet {
+    let loaded = if examples.iter().any(|(name, _)| is_for_whole_pack(name)) {
+        load(&[&files(), examples].concat())
+    } else {
+        load_site(examples)
+    };
+    loaded.unwrap_or_else(|faults| panic!("{faults}"))
 }
 
 #[test]
-fn each_example_can_be_pasted_into_the_shipped_pack() {
+fn each_example_works_with_the_shipped_pack() {
     let examples = rhai_examples();
-    assert!(examples.len() >= 7);
+    assert!(examples.len() >= 14);
     for (name, text) in &examples {
         assert_eq!(rules::format(text), *text);
         shipped_with(&[(name.clone(), text.clone())]);
     }
-    // A proof costs far more than loading, so examples share one. An invariant need not hold for other pages' rules.
-    let (invariants, others): (Files, Files) = examples.into_iter().partition(|(_, text)| text.contains("never("));
-    assert_proved(&invariants);
-    assert_proved(&others);
+    // A proof costs far more than loading, so examples share one.
+    let (of_whole_packs, of_sites): (Files, Files) =
+        examples.into_iter().partition(|(name, _)| is_for_whole_pack(name));
+    assert_proved(&shipped_with(&of_whole_packs));
+    assert_proved(&shipped_with(&of_sites));
 }
 
-fn assert_proved(examples: &Files) {
-    let safety = shipped_with(examples).prove_safety(impact, &[]);
+pub(crate) fn assert_proved(rules: &RuleSet) {
+    let safety = rules.prove_safety(impact, &[]);
     for proof in safety.invariants {
         assert_eq!(proof.verdict, Verdict::Proved, "{}", proof.at);
     }
@@ -76,8 +83,10 @@ fn assert_proved(examples: &Files) {
 fn its_tests_pass() {
     let examples = blocks(&manual(), "yaml");
     assert!(!examples.is_empty());
+    let rules =
+        shipped_with(&[("a.rhai".to_owned(), include_str!("../examples/keep_disks/keep_disks.rhai").to_owned())]);
     for example in examples.iter().map(String::as_str) {
-        let result = pack().run_tests([("example.yaml", example)]);
+        let result = rules.run_tests([("example.yaml", example)]);
         let failures: Vec<&String> = result.cases.iter().filter_map(|case| case.failure.as_ref()).collect();
         assert!(failures.is_empty() && !result.cases.is_empty(), "{failures:#?}");
     }

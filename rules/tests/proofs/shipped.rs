@@ -18,6 +18,14 @@ pub(crate) fn load(files: &Files) -> Result<RuleSet, String> {
     rules::load_files(files.clone(), &LoadOptions::default()).map_err(|faults| faults.to_string())
 }
 
+/// Loads a site's files over the shipped pack.
+#[allow(dead_code, reason = "the bench of proofs has no site's files")]
+pub(crate) fn load_site(own: &[(String, String)]) -> Result<RuleSet, String> {
+    let shipped = files().into_iter().map(|(name, text)| (format!("{}{name}", rules::SHIPPED_DIR), text));
+    let extends = ("extends.rhai".to_owned(), format!("extends(\"{}\");", env!("CARGO_PKG_VERSION")));
+    load(&shipped.chain([extends]).chain(own.iter().cloned()).collect())
+}
+
 /// From the reference, which a test keeps equal to the controller's table.
 pub(crate) fn impact(action: &str) -> Impact {
     let rows = include_str!("../../../docs/reference/actions.md").lines().filter_map(|row| row.strip_prefix("| `"));

@@ -8,7 +8,7 @@ use proto::site::{self, site_server::Site as _};
 use tonic::Request;
 use types::Timestamp;
 
-use crate::support::{Database, ManagedSite, copy_pack, host, settings};
+use crate::support::{Database, ManagedSite, host, settings};
 
 const COUNTER: &str = "failed_validations";
 
@@ -20,9 +20,10 @@ async fn settle(site: &ManagedSite) {
     }
 }
 
-/// Puts the host into a state with its counters, as the steps of a validation would.
+/// Puts the host into a state with its lasting counters, as the steps of a validation would.
 async fn arrive(site: &ManagedSite, state: &str, cause: Option<&str>) {
-    let life = site.record(1).await.life;
+    let mut life = site.record(1).await.life;
+    life.counters.retain(|name, _| !rules::is_step_progress(name));
     let now = Timestamp::now();
     let failure = cause.map(|cause| FailureRecord { cause: cause.to_owned(), dpu: None, at: now });
     let transition = fleet::Transition { to: state.into(), counters: life.counters, failure, ..Default::default() };
@@ -46,11 +47,13 @@ async fn reset(site: &ManagedSite, counter: &str) -> Result<(), OpError> {
 
 #[tokio::test]
 async fn the_manuals_rule_withholds_a_host_after_three_failed_validations_until_a_reset() {
-    let page = fs::read_to_string(testbed::workspace().join("docs/validation.md")).unwrap();
-    let example = page.split("```").find(|block| block.contains(".kept_for_good()")).unwrap();
+    let page = fs::read_to_string(testbed::workspace().join("docs/site-rules.md")).unwrap();
+    let example =
+        page.split("```").find(|block| block.starts_with("rhai") && block.contains(".kept_for_good()")).unwrap();
     let directory = tempfile::tempdir().unwrap();
     let pack = directory.path().join("rules");
-    copy_pack(&pack);
+    fs::create_dir(&pack).unwrap();
+    fs::write(pack.join("main.rhai"), concat!("extends(\"", env!("CARGO_PKG_VERSION"), "\");")).unwrap();
     fs::write(pack.join("unreliable.rhai"), example.split_once('\n').unwrap().1).unwrap();
     let site = ManagedSite::of_pack(Database::sqlite(), pack, 1, "Ready", 0).await;
     site.acknowledge_all(1).await;
@@ -58,7 +61,6 @@ async fn the_manuals_rule_withholds_a_host_after_three_failed_validations_until_
     for failures in 1..=3 {
         assert_eq!(site.explain(1).await.withheld, "");
         arrive(&site, "Failed", Some("MachineValidation")).await;
-        pass_through_maintenance(&site).await;
         arrive(&site, "Ready", None).await;
         assert_eq!(site.explain(1).await.lasting_counters[COUNTER], failures);
     }
