@@ -69,6 +69,9 @@ enum Command {
     Dev(controller::dev::Options),
 }
 
+/// In an unoptimised build, the rehearsal of an upgrade from 0.1.0 or 0.2.0 needs more than tokio's 2 MiB.
+const STACK_BYTES: usize = 8 << 20;
+
 fn main() -> ExitCode {
     if std::env::args_os().nth(1).is_some_and(|word| word == controller::RENDER_SAMPLES) {
         return controller::render_samples();
@@ -76,7 +79,11 @@ fn main() -> ExitCode {
     controller::render_samples_apart();
     let arguments = Arguments::parse();
     // SQLite's thread wakes the one writer through the global queue, which must not wait behind dozens of polls.
-    let runtime = tokio::runtime::Builder::new_multi_thread().global_queue_interval(2).enable_all().build();
+    let runtime = tokio::runtime::Builder::new_multi_thread()
+        .global_queue_interval(2)
+        .thread_stack_size(STACK_BYTES)
+        .enable_all()
+        .build();
     // As a task: on this thread, every marked host would have to wake it.
     let run_on = |runtime: Runtime| runtime.block_on(runtime.spawn(run(arguments)))?;
     match runtime.context("cannot start threads").and_then(run_on) {
