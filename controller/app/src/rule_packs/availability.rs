@@ -169,7 +169,7 @@ fn blocker(rules: &RuleSet, host: &HostRecord, snapshot: &Snapshot, allow_unheal
         let alert = unclean_port(rules, snapshot).or(unproven)?;
         Some(Blocker::Alert(Box::new(alert), rules.purposes().name_to_raise(Purpose::OutOfService).to_owned()))
     });
-    let blocker = alert.or_else(|| open_site_work(rules, host));
+    let blocker = alert.or_else(|| open_site_work(rules, host)).or_else(|| withdrawn_site_work(host, snapshot));
     blocker.or_else(|| host.lacks_primary_dpu().then_some(Blocker::NoPrimaryDpu))
 }
 
@@ -186,6 +186,13 @@ fn open_site_work(rules: &RuleSet, host: &HostRecord) -> Option<Blocker> {
     let of_site = |order: &&fleet::WorkOrder| order.line.name.starts_with(rules::SITE_ORDERS);
     let name = &host.work.iter().filter(of_site).find(could_harm)?.line.name;
     Some(Blocker::Rules(format!("the work order `{name}` is still open")))
+}
+
+/// A service may not have noticed that its order was withdrawn, so it can be at work until its lease ends.
+fn withdrawn_site_work(host: &HostRecord, snapshot: &Snapshot) -> Option<Blocker> {
+    let lease_end = host.finding(&host.host.id, fleet::FindingId::WITHDRAWN_LEASE)?.value.as_u64()?;
+    let reason = "a service has taken a work order that was withdrawn, and its lease has yet to end";
+    (snapshot.now < lease_end).then(|| Blocker::Rules(reason.to_owned()))
 }
 
 /// Returns the alert of a host whose new firmware may not work. It also applies under rules that do not raise it.

@@ -124,6 +124,8 @@ impl FindingId {
     pub const PERIODIC_WORK_DUE: Self = Self("periodic_work.due");
     /// The host has an update slot for periodic work. The value is the number of the state's version at the grant.
     pub const PERIODIC_WORK_SLOT: Self = Self("periodic_work.slot");
+    /// A site's order was withdrawn while a service had it. The value is the end of that lease, in microseconds.
+    pub const WITHDRAWN_LEASE: Self = Self("work.withdrawn_lease");
     /// A rollout has reached the host, and how its DPUs were before.
     pub const ROLLOUT: Self = Self("rollout.reached");
     /// A tenant's system may run on the host. A restart or a power-off by the rules makes it false.

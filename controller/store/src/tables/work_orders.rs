@@ -2,7 +2,9 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use fleet::{DpuLifecycleState, StateVisit, WorkEnd, WorkLease, WorkOrder, WorkResult, ids::WorkOrderId};
+use fleet::{
+    DpuLifecycleState, Finding, FindingId, StateVisit, WorkEnd, WorkLease, WorkOrder, WorkResult, ids::WorkOrderId,
+};
 use proto::{ConfigVersion, MachineId};
 use types::Timestamp;
 
@@ -130,6 +132,10 @@ impl Tx {
     ) -> Result<()> {
         for mut order in self.open_work_of(host).await? {
             if !order.stay.continues(version, dpus) {
+                if let Some(lease) = order.holder(now).filter(|_| order.line.name.starts_with(rules::SITE_ORDERS)) {
+                    self.put_finding(host, &Finding::new(FindingId::WITHDRAWN_LEASE, lease.until.micros(), now))
+                        .await?;
+                }
                 order.end = Some(WorkEnd { result: WorkResult::Withdrawn, at: now });
                 self.store_work(&order).await?;
             }

@@ -77,6 +77,12 @@ async fn orders(site: &ManagedSite) -> Vec<String> {
     listed.orders.into_iter().map(in_words).collect()
 }
 
+async fn take_order(site: &ManagedSite) {
+    let order = site.record(1).await.work[0].id.to_string();
+    let take = site::TakeWorkRequest { order, holder: "service".into(), lease_seconds: 0 };
+    site.operators.take_work(Request::new(take)).await.unwrap();
+}
+
 async fn finish(site: &ManagedSite, order: &str) {
     site.event("work_done", &[("action", order)]).await.unwrap();
 }
@@ -144,9 +150,7 @@ async fn no_tenant_gets_a_host_whose_burn_in_is_open_although_its_step_is_gone()
     label(&site, "burn_in", "no").await;
     assert_waits(&site, "being burnt in").await;
 
-    let order = site.record(1).await.work[0].id.to_string();
-    let take = site::TakeWorkRequest { order, holder: "stress".into(), lease_seconds: 0 };
-    site.operators.take_work(Request::new(take)).await.unwrap();
+    take_order(&site).await;
     apply(&site, example("ticket")).await;
     let refusal = site.allocate(allocation(1, vec![interface(&vpc.prefixes[0])])).await.unwrap_err();
     assert!(refusal.message().contains("`site.burn_in` is still open"), "{refusal:?}");
@@ -178,6 +182,20 @@ async fn a_step_that_was_absent_during_a_tenancy_runs_again() {
     apply(&site, example("ticket")).await;
     rent(&site, 1).await;
     assert_eq!(site.record(1).await.life.counters.get("step.burn_in"), None);
+}
+
+#[tokio::test]
+async fn no_tenant_gets_a_host_during_the_lease_of_a_withdrawn_order() {
+    let site = site_with(example("burn_in")).await;
+    label(&site, "burn_in", "yes").await;
+    reason(&site).await;
+    take_order(&site).await;
+    label(&site, "burn_in", "no").await;
+    site.put_in_state(&host(1), "Ready").await;
+    assert_eq!(orders(&site).await, [""; 0]);
+    let vpc = site.create_vpc().await;
+    let refusal = site.allocate(allocation(1, vec![interface(&vpc.prefixes[0])])).await.unwrap_err();
+    assert!(refusal.message().contains("its lease has yet to end"), "{refusal:?}");
 }
 
 #[tokio::test]
