@@ -47,7 +47,7 @@ pub(crate) enum WorkCommand {
         order: String,
     },
     /// Takes a lease on a work order, so that nobody else works on it
-    #[command(after_help = "Example:\n  sitectl work take 3fa2b1c0 --for 7200")]
+    #[command(after_help = "Example:\n  sitectl work take 3fa2b1c0 --for 1800")]
     Take {
         /// Id of the work order, or a prefix of it
         order: String,
