@@ -28,6 +28,7 @@ place("before_hand_over")
 place("while_rented")
     .repeats()
     .shared_with_tenants()
+    .remembers_until(["Ready", "WaitingForCleanup", "Reset"])
     .example(rented_host());
 
 // An update of a tenant's host is approved. The tenant's other requests come before these steps.
