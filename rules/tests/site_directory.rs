@@ -147,6 +147,40 @@ fn an_alert_that_refuses_releases_leads_the_comparison() {
 }
 
 #[test]
+fn a_longer_timeout_is_not_blamed_for_the_work_that_hosts_then_get_to() {
+    let rules = site(r#"timeout("dpu_up_threshold", minutes(10));"#);
+    let all = rules::compare(&site(""), &rules, crate::proofs::shipped::impact).consequences;
+    let is_alarming = |what: &str| what.contains("destroy") || what.contains("interrupt");
+    assert!(!all.is_empty() && !all.iter().any(|one| is_alarming(&one.what)), "{all:#?}");
+}
+
+#[test]
+fn no_example_is_said_to_offer_or_harm_a_host() {
+    let mut all = Vec::new();
+    for entry in std::fs::read_dir(testbed::workspace().join("rules/examples")).unwrap() {
+        all.extend(rules::read_pack_files(&entry.unwrap().path(), "rhai", 10).unwrap());
+    }
+    let comparison = rules::compare(&site(""), &load_site(&all).unwrap(), crate::proofs::shipped::impact);
+    let mut told = Vec::from_iter(comparison.consequences.iter().map(|one| &one.what));
+    assert!(told.len() > 8);
+    told.retain(|what| ["can now offer", "destroy", "interrupt", "hold up"].iter().any(|words| what.contains(words)));
+    assert!(told.is_empty(), "{told:?}");
+}
+
+#[test]
+fn a_tenants_restart_does_not_repeat_a_step() {
+    let rules = site(r#"counter("rentals").kept_for_good(); site_step("a").at("while_rented").count("rentals");"#);
+    assert_cases(
+        &rules,
+        "cases:
+  - name: restart
+    at: while_rented
+    facts: { instance.reboot_requested: true, state.counters: { rentals: 1, step.a: 3 } }
+    expect: { go: Assigned/Ready, counters: { rentals: 1, step.a: 3 } }",
+    );
+}
+
+#[test]
 fn a_tenant_whose_host_is_in_a_state_of_the_site_sees_how_far_it_is() {
     let own = r#"any_state("own").within(["Ready", "Assigned/Ready"]).go("Own").when(|h| "own=yes" in h.host.labels);
         state("Own").sla(hours(1)).go("Ready").unless(|h| h.instance.present).wait("Waiting");"#;

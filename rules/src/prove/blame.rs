@@ -28,6 +28,8 @@ pub(super) struct Blamed {
     pub(super) changes: BTreeMap<Change, Vec<HostsIn>>,
     /// The changes that come from more than arms being passed over.
     pub(super) own: BTreeSet<Change>,
+    /// The new effects that the edited lines do not have themselves. Hosts only get to the unchanged arms that have them.
+    pub(super) of_other_arms: BTreeSet<Change>,
     /// The places in the old pack of other arms that some hosts no longer reach.
     pub(super) passed_over: BTreeSet<Place>,
 }
@@ -57,6 +59,7 @@ impl<'a> Blame<'a> {
         let logic = new.of_host.logic;
         let edited = self.edits.arms_in(new.state);
         let old_deeds = old.deeds();
+        let new_deeds = new.deeds();
         for (change, mut unexplained) in differences(old, new, &self.alerts) {
             let arms = if change.effect.is_of_arms() { &edited[..] } else { &[] };
             for arm in arms {
@@ -67,6 +70,15 @@ impl<'a> Blame<'a> {
                     continue;
                 }
                 let blamed = self.by_edit.entry(Some(arm.edit.clone())).or_default();
+                let edited_place = arm.new.and_then(|number| Some(&new.of_host.subject.pack.arms.get(number)?.place));
+                if new_deeds
+                    .iter()
+                    .any(|(effect, _, place, _)| *effect == change.effect && Some(*place) == edited_place)
+                {
+                    blamed.of_other_arms.remove(&change);
+                } else if !blamed.changes.contains_key(&change) {
+                    blamed.of_other_arms.insert(change.clone());
+                }
                 blamed.changes.entry(change.clone()).or_default().push(HostsIn { state, when });
                 if change.is_new || change.effect == Effect::Allocatable {
                     blamed.own.insert(change.clone());

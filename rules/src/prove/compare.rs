@@ -61,12 +61,20 @@ fn compare_with(logic: &Logic, old: &RuleSet, new: &RuleSet, impacts: ImpactOf) 
             if change.effect == Effect::HoldsUp {
                 hosts.retain(|hosts| is_reached(reach, hosts, |memory| memory.has_instance));
             }
+            // A host can be offered only where one without an instance can come.
+            if change.effect == Effect::Allocatable {
+                hosts.retain(|hosts| is_reached(reach, hosts, |memory| !memory.has_instance));
+            }
             let is_used = |memory: &Memory| memory.is_in_use && memory.is_rented();
             let affected = Affected {
                 are_used: hosts.iter().any(|hosts| is_reached(reach, hosts, is_used)),
                 states: hosts.iter().map(|hosts| new.path_of(hosts.state)).collect(),
             };
-            let gravity = change.gravity(new, impacts, &affected);
+            let mut gravity = change.gravity(new, impacts, &affected);
+            // What unchanged arms do is requested work, unless the proofs of the harms say otherwise.
+            if gravity <= Gravity::Interrupts && blamed.of_other_arms.contains(&change) {
+                gravity = Gravity::Begins;
+            }
             suspicions.push(Suspicion { edit, blamed, gravity, change, hosts });
         }
     }
