@@ -1,12 +1,30 @@
-//! Allocates named hosts: checks that the rules allow it, and allocates the addresses, in one transaction.
+//! Allocates named hosts.
+//!
+//! # Invariant
+//!
+//! A host gets an instance only in a transaction that has found it without one, and has found that the rules offer it to
+//! this tenant. The same transaction takes the addresses, and checks the quota and the owner of all that the config names.
+//!
+//! # The failure that it prevents
+//!
+//! Two tenants must not get one host or one address, and none may join another's network. A check against the cache
+//! alone would miss a request that is committed at the same moment.
+//!
+//! # Order of steps
+//!
+//! 1. Check the request by itself, before the database's writer is taken.
+//! 2. Check that the host can be had, and that the id and the name are free.
+//! 3. Admit the security group, the partitions, the services and the interfaces, and take the addresses.
+//! 4. Store the instance with its first installation.
+//! 5. Check the quota with the new instances counted, and commit. Any refusal leaves nothing behind.
 
 use std::{net::IpAddr, sync::Arc};
 
 use fleet::{
-    Finding, FindingId, HostRecord, Instance, InstanceId, Used, Vpc,
+    Finding, FindingId, HostRecord, Installation, Instance, InstanceId, Used, Vpc,
     network::{SiteNetwork, requested_addresses, requested_prefixes},
 };
-use proto::{ConfigVersion, MachineId, MachineKind, forge};
+use proto::{ConfigVersion, MachineId, MachineKind, common, forge};
 use rules::Prevented;
 use store::{StoreError, Tx};
 use types::Timestamp;
@@ -48,16 +66,16 @@ pub(in crate::ops) enum InstanceNames {
 #[derive(Clone)]
 struct Allocation {
     host: MachineId,
-    /// If the caller has chosen one.
+    /// The instance's id, if the caller has chosen one.
     id: Option<InstanceId>,
-    /// If the host has to be of one.
+    /// The type that the host must have, if the caller has named one.
     instance_type: Option<String>,
     tenant: TenantName,
     config: forge::InstanceConfig,
     network: forge::InstanceNetworkConfig,
     metadata: forge::Metadata,
     allow_unhealthy: bool,
-    /// Addresses that requests of its batch name.
+    /// Requests of the same batch name these addresses, so this one is not given them by chance.
     spared: Arc<[IpAddr]>,
 }
 
@@ -89,19 +107,21 @@ impl Operations {
         caller: &Caller,
         request: forge::InstanceAllocationRequest,
     ) -> Result<forge::Instance, OpError> {
-        let (wanted, site) = (self.allocation(caller, request)?, &*self.active_network()?);
+        let wanted = self.allocation(caller, request)?;
+        let site = &*self.active_network()?;
         if caller.tenant().is_some() {
             let new = WantedInstances { config: &wanted.config, metadata: &wanted.metadata, count: 1, former: None };
             self.check_instance_bounds(caller, &*self.store.cached().await?, new)?;
         }
         let mut repeated = false;
         loop {
-            let (wanted, rules, accepted) = (wanted.clone(), self.queries.rules_hash(), self.accepted_host(&wanted));
+            let rules = self.queries.rules_hash();
+            let accepted = self.accepted_host(&wanted);
             let mut tx = self.begin(caller).await?.batched();
             let accepted = accepted
                 .filter(|(stored, _)| tx.is_current(stored) && self.queries.rules_hash() == rules)
                 .map(|(_, record)| record);
-            let allocated = self.allocate_in(&mut tx, caller, site, wanted, accepted, Timestamp::now()).await?;
+            let allocated = self.allocate_in(&mut tx, caller, site, wanted.clone(), accepted, Timestamp::now()).await?;
             self.check_quotas(&mut tx, caller, std::iter::once(&allocated.instance)).await?;
             tx.describe(format!("allocated instance {}", allocated.instance.id_and_name()));
             match tx.commit().await {
@@ -140,7 +160,8 @@ impl Operations {
         let wanted = wanted.map(|(index, one)| self.allocation(caller, one).map_err(|refusal| refusal.in_batch(index)));
         let wanted = wanted.collect::<Result<Vec<_>, _>>()?;
         let spared: Arc<[IpAddr]> = wanted.iter().flat_map(|one| requested_addresses(&one.network)).collect();
-        let (site, now) = (&*self.active_network()?, Timestamp::now());
+        let site = &*self.active_network()?;
+        let now = Timestamp::now();
         let mut allocated = Vec::with_capacity(wanted.len());
         let mut tx = self.begin(caller).await?;
         for (index, one) in wanted.into_iter().enumerate() {
@@ -163,19 +184,30 @@ impl Operations {
         Ok(allocated.into_iter().map(|one| self.view_allocated(one)).collect())
     }
 
+    /// Returns the host that a request names. Only a caller who may read hosts can give a name in place of the id.
+    fn named_host(&self, caller: &Caller, named: Option<&common::MachineId>) -> Result<MachineId, DetailedError> {
+        let parsed = machine_id("machine_id", named);
+        if parsed.is_err()
+            && caller.role().has(Permission::Read)
+            && let Some(name) = named
+            && let Some(record) = self.store.cached_now().and_then(|site| site.find(&name.id).ok())
+        {
+            return Ok(record.host.id);
+        }
+        let host = parsed?;
+        if host.kind() != MachineKind::Host {
+            return Err(invalid_field("machine_id", format_args!("`{host}` is not a host")));
+        }
+        Ok(host)
+    }
+
+    /// Checks all of a request that does not depend on the state of its host.
     fn allocation(
         &self,
         caller: &Caller,
         request: forge::InstanceAllocationRequest,
     ) -> Result<Allocation, DetailedError> {
-        let by_name = |refusal| {
-            let name = &request.machine_id.as_ref().filter(|_| caller.role().has(Permission::Read)).map(|id| &id.id);
-            name.and_then(|name| Some(self.store.cached_now()?.find(name).ok()?.host.id)).ok_or(refusal)
-        };
-        let host = machine_id("machine_id", request.machine_id.as_ref()).or_else(by_name)?;
-        if host.kind() != MachineKind::Host {
-            return Err(invalid_field("machine_id", format_args!("`{host}` is not a host")));
-        }
+        let host = self.named_host(caller, request.machine_id.as_ref())?;
         let mut config = request.config.ok_or_else(|| invalid_field("config", "is missing"))?;
         scope_config(caller, &mut config, None)?;
         let tenant = check_config(&config)?;
@@ -204,7 +236,8 @@ impl Operations {
     /// transaction, in which all writers would wait for them.
     fn accepted_host(&self, wanted: &Allocation) -> Option<(Arc<HostRecord>, HostRecord)> {
         let site = self.store.cached_now()?;
-        let (stored, record) = (site.host(&wanted.host)?, site.current(&wanted.host)?);
+        let stored = site.host(&wanted.host)?;
+        let record = site.current(&wanted.host)?;
         self.allocation_refusal(&record, &wanted.tenant, wanted.allow_unhealthy).is_none().then_some((stored, record))
     }
 
@@ -218,40 +251,14 @@ impl Operations {
         accepted: Option<HostRecord>,
         now: Timestamp,
     ) -> Result<Allocated, DetailedError> {
-        let Allocation { host, id, instance_type, tenant, mut config, network, metadata, allow_unhealthy, spared } =
-            wanted;
-        let is_accepted = accepted.is_some();
-        let record = match accepted {
-            Some(record) => record,
-            None => tx.host_record(&host).await.map_err(|error| match error {
-                StoreError::Missing { .. } => OpError::NotFound(format!("the site does not know host {host}")),
-                error => OpError::Store(error),
-            })?,
-        };
-        let of_host = &record.host.instance_type;
-        if let Some(wanted) = instance_type.filter(|wanted| Some(wanted) != of_host.as_ref()) {
-            let has = of_host.as_ref().map_or_else(|| "no type".to_owned(), |has| format!("type `{has}`"));
-            return Err(invalid_field("instance_type_id", format_args!("the host has {has}, not `{wanted}`")));
-        }
-        if let Some(instance) = &record.instance {
-            return Err(OpError::HostTaken { host, instance: instance.id }.into());
-        }
-        if !is_accepted && let Some(refusal) = self.allocation_refusal(&record, &tenant, allow_unhealthy) {
-            let reason = self.refusal_for(caller, &record, Prevented::Allocation, refusal);
-            return Err(OpError::Unallocatable { host, reason }.into());
-        }
-        if let Some(id) = id
-            && let Some(held) = tx.addresses_of(&id.to_string()).await?.first()
-        {
-            // The id of an existing instance, or of a deleted one that DPUs may still run.
-            return Err(field_error(
-                OpError::AlreadyExists,
-                "instance_id",
-                format!("{id} holds address {} already", held.address),
-            ));
+        let record = self.available_host(tx, caller, &wanted, accepted).await?;
+        let Allocation { host, id, tenant, mut config, network, metadata, spared, .. } = wanted;
+        if let Some(id) = id {
+            check_id_is_free(tx, id).await?;
         }
         self.check_no_server_has(&tenant, &metadata.name)?;
         let id = id.unwrap_or_else(|| InstanceId::at(now));
+
         check_group(tx, &mut config, &tenant).await?;
         self.admit_infiniband(tx, &mut config, &tenant, &record).await?;
         let services = wanted_services(tx, &config, &tenant, &record).await?;
@@ -261,11 +268,12 @@ impl Operations {
         check_uncontested(tx, &vpcs, &[]).await?;
         let wanted = Wanted { interfaces: &interfaces, present: &[], spared: &spared };
         let interfaces = allocate_sparing(tx, site, &vpcs, id, wanted, now).await.map_err(OpError::from)?;
+
         let mut instance = Instance {
             id,
             host,
             tenant: tenant.to_string(),
-            instance_type_id: of_host.clone(),
+            instance_type_id: record.host.instance_type.clone(),
             config,
             metadata,
             config_version: ConfigVersion::first(now.micros()),
@@ -281,21 +289,44 @@ impl Operations {
         let installation = self.first_installation(tx, &record, &instance).await?;
         check_size(tx, site, &instance, None).await?;
         change_services(&mut instance, services, now);
-        tx.add_instance(&instance).await?;
-        // An update that was approved before this tenant came has to wait for a new approval.
-        for update in record.due_updates().filter(|update| update.is_approved()) {
-            let mut unapproved = update.clone();
-            unapproved.arguments.remove("approved");
-            tx.put_request(&instance.host, &unapproved).await?;
-        }
-        if let Some(installation) = installation {
-            tx.put_finding(&instance.host, &installation.finding(now)).await?;
-            tx.put_finding(&instance.host, &Finding::new(FindingId::NO_SYSTEM_YET, id.to_string(), now)).await?;
-        }
-        tx.tell_tenant(&instance.tenant, format!("allocated instance {}", instance.id_and_name()));
-        tx.note_instance(&instance, "created", &caller.to_string(), now).await?;
+        store_new_instance(tx, caller, &record, &instance, installation).await?;
         let record = HostRecord { instance: Some(instance.clone()), ..record };
         Ok(Allocated { instance, record, vpcs })
+    }
+
+    /// Returns the record of the wanted host, or refuses a host that this tenant cannot have now.
+    async fn available_host(
+        &self,
+        tx: &mut Tx,
+        caller: &Caller,
+        wanted: &Allocation,
+        accepted: Option<HostRecord>,
+    ) -> Result<HostRecord, DetailedError> {
+        let host = &wanted.host;
+        let is_accepted = accepted.is_some();
+        let record = match accepted {
+            Some(record) => record,
+            None => tx.host_record(host).await.map_err(|error| match error {
+                StoreError::Missing { .. } => OpError::NotFound(format!("the site does not know host {host}")),
+                error => OpError::Store(error),
+            })?,
+        };
+        let of_host = record.host.instance_type.as_ref();
+        if let Some(wanted_type) = &wanted.instance_type
+            && Some(wanted_type) != of_host
+        {
+            let has = of_host.map_or_else(|| "no type".to_owned(), |has| format!("type `{has}`"));
+            return Err(invalid_field("instance_type_id", format_args!("the host has {has}, not `{wanted_type}`")));
+        }
+        if let Some(instance) = &record.instance {
+            return Err(OpError::HostTaken { host: host.clone(), instance: instance.id }.into());
+        }
+        if !is_accepted && let Some(refusal) = self.allocation_refusal(&record, &wanted.tenant, wanted.allow_unhealthy)
+        {
+            let reason = self.refusal_for(caller, &record, Prevented::Allocation, refusal);
+            return Err(OpError::Unallocatable { host: host.clone(), reason }.into());
+        }
+        Ok(record)
     }
 
     /// What the tenant sees of an instance that is stored now.
@@ -327,6 +358,37 @@ impl Operations {
         let message = self.queries.tenant_message(what, record).filter(|message| !message.is_empty());
         message.unwrap_or_else(|| "its state or its health prevents that now".to_owned())
     }
+}
+
+/// Refuses the id of an existing instance, or of a deleted one that DPUs may still run.
+async fn check_id_is_free(tx: &mut Tx, id: InstanceId) -> Result<(), DetailedError> {
+    let addresses = tx.addresses_of(&id.to_string()).await?;
+    let Some(held) = addresses.first() else { return Ok(()) };
+    Err(field_error(OpError::AlreadyExists, "instance_id", format!("{id} holds address {} already", held.address)))
+}
+
+/// Stores an admitted instance, and what its host has to do for it.
+async fn store_new_instance(
+    tx: &mut Tx,
+    caller: &Caller,
+    record: &HostRecord,
+    instance: &Instance,
+    installation: Option<Installation>,
+) -> Result<(), StoreError> {
+    let now = instance.created_at;
+    tx.add_instance(instance).await?;
+    // An update that was approved before this tenant came has to wait for a new approval.
+    for update in record.due_updates().filter(|update| update.is_approved()) {
+        let mut unapproved = update.clone();
+        unapproved.arguments.remove("approved");
+        tx.put_request(&instance.host, &unapproved).await?;
+    }
+    if let Some(installation) = installation {
+        tx.put_finding(&instance.host, &installation.finding(now)).await?;
+        tx.put_finding(&instance.host, &Finding::new(FindingId::NO_SYSTEM_YET, instance.id.to_string(), now)).await?;
+    }
+    tx.tell_tenant(&instance.tenant, format!("allocated instance {}", instance.id_and_name()));
+    tx.note_instance(instance, "created", &caller.to_string(), now).await
 }
 
 /// Refuses instances of one tenant that `tx` has added, if another that is not being released has one of their names.

@@ -1,4 +1,14 @@
-//! Checks of an instance's config, for allocations and updates.
+//! Checks an instance's config, for allocations and updates.
+//!
+//! # Invariant
+//!
+//! A caller that is bound to a tenant stores only configs of that tenant, and a config names only a security group of its
+//! own tenant.
+//!
+//! # The failure that it prevents
+//!
+//! A tenant must not rent at another's cost, or put its host on the site's own network. With another tenant's group, that
+//! tenant would decide who reaches the host.
 
 use prost::Message as _;
 use proto::forge;
@@ -25,18 +35,17 @@ pub(super) fn check_config(config: &forge::InstanceConfig) -> Result<TenantName,
     }
     let tenant = config.tenant.as_ref().ok_or_else(|| invalid_field("config.tenant", "is missing"))?;
     let organization = required_text("config.tenant.tenant_organization_id", &tenant.tenant_organization_id)?;
-    if let Some(hostname) = tenant.hostname.as_deref().filter(|hostname| !hostname.is_empty()) {
-        let is_allowed = |character| matches!(character, b'a'..=b'z' | b'A'..=b'Z' | b'0'..=b'9' | b'-');
-        if hostname.len() > 63
-            || !hostname.bytes().all(is_allowed)
-            || hostname.starts_with('-')
-            || hostname.ends_with('-')
-        {
-            let error = format!("`{}` is not a host name", types::excerpt(hostname).escape_default());
-            return Err(invalid_field("config.tenant.hostname", error));
-        }
+    let hostname = tenant.hostname();
+    if !hostname.is_empty() && !is_hostname(hostname) {
+        let error = format!("`{}` is not a host name", types::excerpt(hostname).escape_default());
+        return Err(invalid_field("config.tenant.hostname", error));
     }
     Ok(TenantName::new(&organization))
+}
+
+fn is_hostname(text: &str) -> bool {
+    let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || byte == b'-';
+    text.len() <= 63 && text.bytes().all(is_allowed) && text.trim_matches('-') == text
 }
 
 /// Fills in the tenant of a caller that is bound to one, and refuses what it may not choose, unless it has that `before`.

@@ -32,7 +32,8 @@ pub(super) fn check_features(
     before: Option<&forge::InstanceConfig>,
     delegated: &BTreeSet<OthersFulfil>,
 ) -> Result<(), DetailedError> {
-    let (features, former) = (requested(config), before.map(requested).unwrap_or_default());
+    let features = requested(config);
+    let former = before.map(requested).unwrap_or_default();
     let unmet = features
         .iter()
         .filter(|feature| !feature.by.is_some_and(|by| delegated.contains(&by)) && !former.contains(feature));
@@ -74,7 +75,7 @@ fn unserved(config: &forge::InstanceConfig, instance: &Instance, site: &rules::S
     unmet.retain(|feature| feature.by == Some(OthersFulfil::PhoneHome) && !site.boot_without_dpus);
     let has_config_drive = site.boot_without_dpus
         && matches!(config.os.as_ref().and_then(|os| os.variant.as_ref()), Some(Variant::Image(_)));
-    let hostname = config.tenant.as_ref().filter(|_| !has_config_drive).map_or("", forge::TenantConfig::hostname);
+    let hostname = if has_config_drive { "" } else { config.tenant.as_ref().map_or("", forge::TenantConfig::hostname) };
     let of_dpus = [("network_security_group_id", config.network_security_group_id()), ("tenant.hostname", hostname)];
     let of_dpus = of_dpus.into_iter().filter(|(_, value)| !value.is_empty());
     unmet.extend(of_dpus.map(|(field, value)| Feature { field, value: value.into(), by: None }));

@@ -55,7 +55,8 @@ pub(in crate::ops) fn install_order(
 }
 
 fn seed(record: &HostRecord, instance: &Instance, site: &Circumstances<'_>) -> Seed {
-    let (os, mut seed) = (instance.config.os.as_ref(), Seed::default());
+    let os = instance.config.os.as_ref();
+    let mut seed = Seed::default();
     seed.instance_id = instance.id.to_string();
     seed.ssh_keys = os.and_then(|os| os.ssh_keys.clone()).unwrap_or_default().items;
     seed.user_data = os.and_then(|os| os.user_data.clone()).filter(|text| !text.is_empty());
@@ -76,7 +77,8 @@ fn ports(record: &HostRecord, physical: &[&InstanceInterface], nics: &[Nic]) -> 
         let has = |is_ipv4: bool| interface.addresses().any(|address| address.is_ipv4() == is_ipv4);
         Port::new(mac, has(true), has(false))
     };
-    let (mut ports, mut unknown) = (Vec::new(), Vec::new());
+    let mut ports = Vec::new();
+    let mut unknown = Vec::new();
     for interface in physical {
         match mac_of(record, interface) {
             Some(mac) => ports.push(port(mac, interface)),
@@ -100,7 +102,8 @@ fn mac_of(record: &HostRecord, interface: &InstanceInterface) -> Option<MacAddre
         let mut reported = record.observations.get(&dpu.id)?.details.interfaces.iter();
         reported.find(|one| one.internal_uuid.as_ref().is_some_and(|id| id.value == uuid))?.mac_address().parse().ok()
     };
-    record.host.mac.parse().ok().filter(|_| interface.dpu_position == 0).or_else(observed)
+    let described = if interface.dpu_position == 0 { record.host.mac.parse().ok() } else { None };
+    described.or_else(observed)
 }
 
 /// The first ports of the cards that are like the one that the host boots from, if the host has a DPU for each.

@@ -64,7 +64,8 @@ impl Operations {
         let missing = || StoreError::missing("VPC", request.vpc.escape_default());
         let vpc = (!request.vpc.is_empty())
             .then(|| cached_vpc(&cache.networks(), caller, &request.vpc).map(|vpc| vpc.id).ok_or_else(missing));
-        let (vpc, name) = (vpc.transpose()?, request.name.to_lowercase());
+        let vpc = vpc.transpose()?;
+        let name = request.name.to_lowercase();
         let tenants = TenantFilter::from_request(&request.tenant);
         let label = (!request.label.is_empty()).then(|| match request.label.split_once('=') {
             Some((key, value)) => forge::Label { key: key.to_owned(), value: Some(value.to_owned()) },
@@ -116,7 +117,9 @@ impl Operations {
         let cache = self.store.cached().await?;
         let is_seen =
             |instance: &forge::Instance| instance.config.as_ref().is_some_and(|it| caller.sees(tenant_in(it)));
-        let (mut instances, mut gone, mut seen) = (Vec::new(), Vec::new(), HashSet::new());
+        let mut instances = Vec::new();
+        let mut gone = Vec::new();
+        let mut seen = HashSet::new();
         for (index, id) in ids.iter().enumerate() {
             let id = match instance_id(&format!("instance_ids[{index}]"), Some(id)) {
                 Err(refusal) if ids.len() == 1 => named(&cache, caller, &id.value)?.ok_or(refusal)?,

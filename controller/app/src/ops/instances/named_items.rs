@@ -258,7 +258,8 @@ pub(in crate::ops) fn unknown<'a>(
     name: &str,
     known: impl Iterator<Item = &'a str>,
 ) -> DetailedError {
-    let (known, name) = (Vec::from_iter(known), format!("{:.80}", name.escape_default().to_string()));
+    let known = Vec::from_iter(known);
+    let name = format!("{:.80}", name.escape_default().to_string());
     let error = match (name.as_str(), known.as_slice()) {
         (_, []) => format!("there is no {kind} yet"),
         ("", _) => format!("is missing: give one of {}", known.join(", ")),

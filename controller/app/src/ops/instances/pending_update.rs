@@ -68,7 +68,8 @@ pub(super) async fn renew_host_network(tx: &mut Tx, host: &MachineId, now: Times
     let record = tx.host_record(host).await?;
     withdraw_work(tx, &record, REMOVE_SEGMENTS, "the network update was replaced", now).await?;
     let host = record.host;
-    let (version, quarantine) = (host.desired_network_version, host.quarantine.as_ref());
+    let version = host.desired_network_version;
+    let quarantine = host.quarantine.as_ref();
     tx.set_host_network(&host.id, version, host.use_admin_network, quarantine, now).await.map(drop)
 }
 

@@ -68,7 +68,8 @@ impl Operations {
         if let Some(id) = id.filter(|id| site.host_of_instance(*id).is_some()) {
             return Err(OpError::AlreadyExists(format!("instance_id: there is an instance {id} already")));
         }
-        let (mut skipped, mut refusals) = (SkippedHosts::default(), 0);
+        let mut skipped = SkippedHosts::default();
+        let mut refusals = 0;
         let os = request.config.as_ref().and_then(|config| config.os.as_ref());
         let has_image = matches!(os.and_then(|os| os.variant.as_ref()), Some(Variant::Image(_)));
         let mut by_name = self.hosts_by_preference(&site);
@@ -190,7 +191,8 @@ impl Operations {
         requests: &[forge::InstanceAllocationRequest],
         refused: &BTreeSet<String>,
     ) -> Result<Vec<forge::InstanceAllocationRequest>, OpError> {
-        let (site, mut named) = (self.store.cached().await?, requests.to_vec());
+        let site = self.store.cached().await?;
+        let mut named = requests.to_vec();
         let taken = BTreeSet::from_iter(requests.iter().filter_map(|one| Some(one.machine_id.as_ref()?.id.as_str())));
         let is_taken =
             |record: &HostRecord| [record.host.id.as_str(), &record.host.name].iter().any(|it| taken.contains(it));

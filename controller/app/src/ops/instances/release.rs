@@ -1,20 +1,42 @@
 //! Requests the deletion of an instance, which the rules carry out.
+//!
+//! # Invariant
+//!
+//! A release frees nothing that a DPU or the fabric may still use. It ends the bill, and marks the instance. Neither a
+//! pause of the site nor a full disk refuses it.
+//!
+//! # The failure that it prevents
+//!
+//! If the addresses were freed at once, the next tenant could get one on which the former tenant's host still answers.
+//!
+//! # Order of steps
+//!
+//! 1. Refuse if the instance is protected, or if an alert prevents its release.
+//! 2. Mark it, end its bill, detach its public addresses, and take back a network update that is under way.
+//! 3. For a repeated request, reduce a network that a DPU refuses, in place of steps 1 and 2.
+//! 4. Store the issue that comes with the request.
 
-use fleet::Host;
+use fleet::{Host, HostRecord, Instance};
 use proto::forge;
 use rules::Prevented;
+use store::Tx;
 use types::Timestamp;
 
 use super::{
     lookup::known_instance,
+    pending_update::{reduce_refused_network, take_back_update},
     reported_issue::{Reporter, issue_report},
     reserved_labels::check_unprotected,
 };
-use crate::ops::{
-    caller::{Caller, Permission},
-    context::Operations,
-    error::{OpError, invalid},
-    fields::{check_description, instance_id},
+use crate::{
+    network::shuts_out_site_image,
+    ops::{
+        caller::{Caller, Permission},
+        context::Operations,
+        disk_share::check_disk_share,
+        error::{OpError, invalid},
+        fields::{check_description, instance_id},
+    },
 };
 
 impl Operations {
@@ -47,30 +69,14 @@ impl Operations {
         let mut instance = known_instance(&mut tx, caller, id).await?;
         let record = tx.host_record(&instance.host).await?;
         if instance.deletion_requested_at.is_none() {
-            check_unprotected(&instance)?;
-            if let Some(refusal) = self.queries.release_refusal(&record) {
-                let refusal = self.refusal_for(caller, &record, Prevented::Release, refusal);
-                return Err(OpError::FailedPrecondition(format!("instance {id} cannot be released: {refusal}")));
-            }
-            instance.deletion_requested_at = Some(now);
-            tx.note_usage_end(&instance, now).await?;
-            tx.store_instance(&instance, instance.config_version, instance.desired_instance_version).await?;
-            let had_public_addresses = Box::pin(tx.detach_public_addresses(&instance)).await?;
-            // The DPUs now let the discovery image through, which can change what they have to run.
-            if had_public_addresses || crate::network::shuts_out_site_image(&mut tx, &instance).await? {
-                let Host { id, desired_network_version, use_admin_network, quarantine, .. } = &record.host;
-                tx.set_host_network(id, *desired_network_version, *use_admin_network, quarantine.as_ref(), now).await?;
-            }
-            tx.note_instance(&instance, "release requested", &caller.to_string(), now).await?;
-            if instance.network_update.is_some() {
-                super::pending_update::take_back_update(&mut tx, &instance.host, now).await?;
-            }
+            self.check_releasable(caller, &record, &instance)?;
+            begin_release(&mut tx, caller, &record.host, &mut instance, now).await?;
         } else {
             if issue.is_some() {
                 // Unlike the release, its issue can be changed any number of times.
-                crate::ops::disk_share::check_disk_share(&self.store, caller, self.settings.audit_megabytes_per_day)?;
+                check_disk_share(&self.store, caller, self.settings.audit_megabytes_per_day)?;
             }
-            super::pending_update::reduce_refused_network(&mut tx, &record, now).await?;
+            reduce_refused_network(&mut tx, &record, now).await?;
         }
         let rules = self.queries.rules().of(&record);
         if let Some(issue) = &issue
@@ -81,4 +87,36 @@ impl Operations {
         tx.describe_for(&instance.tenant, format!("released instance {}", instance.id_and_name()));
         tx.commit_if_changed().await
     }
+
+    /// Refuses the release of a protected instance, or of one whose host has an alert that prevents it.
+    fn check_releasable(&self, caller: &Caller, record: &HostRecord, instance: &Instance) -> Result<(), OpError> {
+        check_unprotected(instance)?;
+        let Some(refusal) = self.queries.release_refusal(record) else { return Ok(()) };
+        let refusal = self.refusal_for(caller, record, Prevented::Release, refusal);
+        Err(OpError::FailedPrecondition(format!("instance {} cannot be released: {refusal}", instance.id)))
+    }
+}
+
+/// Marks an instance as released, and ends what need not wait for its DPUs.
+async fn begin_release(
+    tx: &mut Tx,
+    caller: &Caller,
+    host: &Host,
+    instance: &mut Instance,
+    now: Timestamp,
+) -> Result<(), OpError> {
+    instance.deletion_requested_at = Some(now);
+    tx.note_usage_end(instance, now).await?;
+    tx.store_instance(instance, instance.config_version, instance.desired_instance_version).await?;
+    let had_public_addresses = Box::pin(tx.detach_public_addresses(instance)).await?;
+    // The DPUs now let the discovery image through, which can change what they have to run.
+    if had_public_addresses || shuts_out_site_image(tx, instance).await? {
+        let Host { id, desired_network_version, use_admin_network, quarantine, .. } = host;
+        tx.set_host_network(id, *desired_network_version, *use_admin_network, quarantine.as_ref(), now).await?;
+    }
+    tx.note_instance(instance, "release requested", &caller.to_string(), now).await?;
+    if instance.network_update.is_some() {
+        take_back_update(tx, &instance.host, now).await?;
+    }
+    Ok(())
 }

@@ -34,11 +34,13 @@ impl Operations {
         mut request: forge::InstanceAllocationRequest,
     ) -> Result<forge::Instance, OpError> {
         caller.require(Permission::ManageInstances)?;
-        let Some(key) = key.filter(|_| request.instance_id.is_none()) else {
-            return match takes_any_host(&request) {
-                true => Box::pin(self.allocate_any_host(caller, request)).await,
-                false => self.allocate_instance(caller, request).await,
-            };
+        // A request with an id of its own cannot be carried out twice anyway.
+        let key = if request.instance_id.is_none() { key } else { None };
+        let Some(key) = key else {
+            if takes_any_host(&request) {
+                return Box::pin(self.allocate_any_host(caller, request)).await;
+            }
+            return self.allocate_instance(caller, request).await;
         };
         let key = required_text("Idempotency-Key", key)?;
         let ids = [derived_id(&serde_json::json!([tenant_of(caller, &request), key]))];
@@ -114,7 +116,8 @@ impl Operations {
     /// What a caller should know of an allocation that will be accepted all the same.
     #[must_use]
     pub fn allocation_warning(&self, caller: &Caller, request: &forge::InstanceAllocationRequest) -> Option<String> {
-        let (tenant, mut keys) = (tenant_of(caller, request), BTreeSet::new());
+        let tenant = tenant_of(caller, request);
+        let mut keys = BTreeSet::new();
         let twice =
             request.metadata.iter().flat_map(|metadata| &metadata.labels).find(|label| !keys.insert(&label.key));
         let twice = twice.map(|label| format!("the label `{}` is given twice", label.key.escape_default()));

@@ -157,7 +157,9 @@ fn tenant_state(record: &HostRecord, queries: &RuleQueries, pending: Option<&str
             TenantState::Failed => facts.install_failed && record.life.failure.is_none(),
             _ => false,
         };
-        detail = installation_details(record).filter(|_| is_its_cause).unwrap_or(detail);
+        if is_its_cause && let Some(of_installation) = installation_details(record) {
+            detail = of_installation;
+        }
     }
     let state = match state {
         TenantState::Ready | TenantState::Repairing if pending.is_some() => forge::TenantState::Configuring,

@@ -1,10 +1,28 @@
-//! Changes a running instance; its DPUs have to confirm it.
+//! Changes a running instance.
+//!
+//! # Invariant
+//!
+//! Each change that a DPU applies gives the instance a network version that the DPU has to confirm. An update takes its new
+//! addresses at once, and frees none: the rules free the former ones after that confirmation.
+//!
+//! # The failure that it prevents
+//!
+//! Without a new version, a narrowed security group would read as applied while the DPU still runs the wide one. An
+//! address that was freed early could go to another instance while the former one still answers on it.
+//!
+//! # Order of steps
+//!
+//! 1. Check the request by itself, before the database's writer is taken.
+//! 2. Bring the config into its stored form, and refuse an outdated version unless nothing changes.
+//! 3. Admit a changed network, and take its addresses.
+//! 4. Store the instance under its next versions, if anything has changed.
 
 use fleet::{
-    Instance, InstanceId, NetworkUpdate, SiteCache, UpdateStage,
+    Instance, InstanceId, NetworkUpdate, SiteCache, UpdateStage, Vpc,
     network::{requested_prefixes, settles_for_tenant},
 };
 use proto::forge;
+use store::Tx;
 use types::Timestamp;
 
 use super::{
@@ -33,6 +51,23 @@ use crate::{
     },
 };
 
+/// What an update does to an instance's interfaces.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum NetworkChange {
+    /// They stay as they are, or a network update begins, which the rules carry out.
+    LeftToRules,
+    /// The update takes the place of one that is under way, so the DPUs are told at once.
+    ReplacesUpdate,
+}
+
+/// When the DPUs get the version of a stored change.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Renewal {
+    NowOrNever,
+    /// A new version would put off the host's first restart, so it comes after that.
+    Deferred,
+}
+
 impl Operations {
     /// Records a changed config. A changed network becomes a network update: its new addresses are allocated at once,
     /// in addition to the current ones; the rules activate the update and release the former addresses. It replaces
@@ -56,98 +91,130 @@ impl Operations {
         let network = &config.network.clone().ok_or_else(|| invalid_field("config.network", "is missing"))?;
         let metadata = request.metadata.map(check_metadata).transpose()?;
         self.check_update_bounds(caller, &*self.store.cached().await?, id, &config, metadata.as_ref())?;
-        let site = &*self.active_network()?;
+
         let now = Timestamp::now();
         let mut tx = self.begin(caller).await?;
-        let mut instance = known_instance(&mut tx, caller, id).await?;
-        let normalized = self.normalize_update(&mut tx, &mut config, &tenant, &instance).await;
-        let metadata = metadata_after_update(&instance, &config, metadata)?;
-        let changed = instance.config != config || instance.metadata != metadata;
+        let before = known_instance(&mut tx, caller, id).await?;
+        let normalized = self.normalize_update(&mut tx, &mut config, &tenant, &before).await;
+        let metadata = metadata_after_update(&before, &config, metadata)?;
+        let is_changed = before.config != config || before.metadata != metadata;
         // A request that is repeated after a timeout has an outdated version, but changes nothing.
         if let Some(wanted) = wanted_version
-            && wanted != instance.config_version
-            && (changed || normalized.is_err())
+            && wanted != before.config_version
+            && (is_changed || normalized.is_err())
         {
-            let why = format!("instance {id} is at config version {}, not {wanted}", instance.config_version);
+            let why = format!("instance {id} is at config version {}, not {wanted}", before.config_version);
             return Err(OpError::FailedPrecondition(why).because(Reason::StaleVersion).into());
         }
         normalized?;
-        if metadata.name != instance.metadata.name {
+        if metadata.name != before.metadata.name {
             self.check_no_server_has(&tenant, &metadata.name)?;
         }
+
         let mut prefixes = requested_prefixes(network);
-        prefixes.extend(instance.all_interfaces().map(|interface| interface.prefix));
+        prefixes.extend(before.all_interfaces().map(|interface| interface.prefix));
         let mut vpcs = tx.vpcs_of_prefixes(&prefixes).await?;
         vpcs.retain(|vpc| caller.sees(&vpc.tenant));
-        let before = instance.clone();
-        let (mut replaces_update, mut is_deferred) = (false, false);
-        if instance.config.network.as_ref() != Some(network) {
-            let record = tx.host_record(&instance.host).await?;
-            let present = instance.interfaces_by_age();
-            let wanted = self.admitted_interfaces(network, &vpcs, &tenant, &record, &present)?;
-            check_uncontested(&mut tx, &vpcs, &present).await?;
-            let wanted = Wanted { interfaces: &wanted, present: &present, spared: &[] };
-            let interfaces = allocate_sparing(&mut tx, site, &vpcs, id, wanted, now).await.map_err(OpError::from)?;
-            let differs = interfaces != instance.target_interfaces();
-            replaces_update = differs && instance.network_update.is_some();
-            if replaces_update {
-                let rules = self.queries.rules().of(&record);
-                check_replacement(&record, &rules, &instance, &interfaces, self.queries.has_segment_service())?;
-                instance.replace_update(interfaces, now);
-            } else if differs {
-                instance.network_update =
-                    Some(NetworkUpdate { stage: UpdateStage::Requested, interfaces, requested_at: now });
-            }
-        }
+        let mut instance = before.clone();
+        let network_change = self.change_network(&mut tx, &mut instance, network, &vpcs, now).await?;
         check_interfaces_serve(&config, &instance, Some(&before), self.queries.switches())?;
-        if instance.config.dpu_extension_services != config.dpu_extension_services {
+        if before.config.dpu_extension_services != config.dpu_extension_services {
             let record = tx.host_record(&instance.host).await?;
             change_services(&mut instance, wanted_services(&mut tx, &config, &tenant, &record).await?, now);
         }
-        let (read_config_version, read_instance_version) = (instance.config_version, instance.desired_instance_version);
-        if changed {
-            let reaches_dpus = confirmed_by_dpus(&instance.config) != confirmed_by_dpus(&config);
-            // A new version would put off the host's first restart.
-            let defers =
-                reaches_dpus && !replaces_update && settles_for_tenant(&tx.host_record(&instance.host).await?, now);
-            if replaces_update || reaches_dpus && !defers {
-                instance.desired_instance_version = read_instance_version.next(now.micros());
-            }
-            let cause = format!("changed {}", changed_fields(&instance, &config, &metadata).join(", "));
-            instance.config = config;
-            instance.metadata = metadata;
-            instance.config_version = read_config_version.next(now.micros());
-            check_size(&mut tx, site, &instance, Some(&before)).await?;
-            Box::pin(self.check_public_update(&mut tx, &before, &instance)).await?;
-            tx.store_instance(&instance, read_config_version, read_instance_version).await?;
-            if defers {
-                tx.renew_or_defer(vec![instance.clone()], &cause, &caller.to_string(), now).await?;
-                is_deferred = true;
-            }
-            if replaces_update {
-                renew_host_network(&mut tx, &instance.host, now).await?;
-            }
-            if before.config.os != instance.config.os {
-                self.check_keys_served(&tx.host_record(&instance.host).await?, &instance, Some(&before))?;
-                follow_update(&mut tx, &before, now).await?;
-            }
-            tx.note_instance(&instance, &cause, &caller.to_string(), now).await?;
+        instance.config = config;
+        instance.metadata = metadata;
+
+        let mut renewal = Renewal::NowOrNever;
+        if is_changed {
+            renewal = self.store_update(&mut tx, caller, &before, &mut instance, network_change, now).await?;
         }
         let record = tx.host_record(&instance.host).await?;
-        let is_due = is_deferred || self.store.cached_now().is_none_or(|site| site.networks().is_renewal_due(id));
-        let [before, after] = [read_config_version, instance.config_version].map(|version| version.number());
-        tx.describe_for(
-            &instance.tenant,
-            format!("changed instance {}: config V{before} → V{after}", instance.id_and_name()),
-        );
+        let is_due = renewal == Renewal::Deferred
+            || self.store.cached_now().is_none_or(|site| site.networks().is_renewal_due(id));
+        let versions = format!("V{} → V{}", before.config_version.number(), instance.config_version.number());
+        tx.describe_for(&instance.tenant, format!("changed instance {}: config {versions}", instance.id_and_name()));
         tx.commit_if_changed().await?;
         Ok(tenant_view(instance, &record, &vpcs, is_due, &self.queries))
+    }
+
+    /// Takes the addresses of a changed network, and notes its interfaces in the instance as a network update.
+    async fn change_network(
+        &self,
+        tx: &mut Tx,
+        instance: &mut Instance,
+        network: &forge::InstanceNetworkConfig,
+        vpcs: &[Vpc],
+        now: Timestamp,
+    ) -> Result<NetworkChange, DetailedError> {
+        if instance.config.network.as_ref() == Some(network) {
+            return Ok(NetworkChange::LeftToRules);
+        }
+        let site = &*self.active_network()?;
+        let record = tx.host_record(&instance.host).await?;
+        let present = instance.interfaces_by_age();
+        let wanted = self.admitted_interfaces(network, vpcs, &TenantName::new(&instance.tenant), &record, &present)?;
+        check_uncontested(tx, vpcs, &present).await?;
+        let wanted = Wanted { interfaces: &wanted, present: &present, spared: &[] };
+        let interfaces = allocate_sparing(tx, site, vpcs, instance.id, wanted, now).await.map_err(OpError::from)?;
+        if interfaces == instance.target_interfaces() {
+            return Ok(NetworkChange::LeftToRules);
+        }
+        if instance.network_update.is_none() {
+            instance.network_update =
+                Some(NetworkUpdate { stage: UpdateStage::Requested, interfaces, requested_at: now });
+            return Ok(NetworkChange::LeftToRules);
+        }
+        let rules = self.queries.rules().of(&record);
+        check_replacement(&record, &rules, instance, &interfaces, self.queries.has_segment_service())?;
+        instance.replace_update(interfaces, now);
+        Ok(NetworkChange::ReplacesUpdate)
+    }
+
+    /// Gives a changed instance its next versions, and stores it with an entry in its history.
+    async fn store_update(
+        &self,
+        tx: &mut Tx,
+        caller: &Caller,
+        before: &Instance,
+        instance: &mut Instance,
+        network_change: NetworkChange,
+        now: Timestamp,
+    ) -> Result<Renewal, DetailedError> {
+        let replaces_update = network_change == NetworkChange::ReplacesUpdate;
+        let reaches_dpus = confirmed_by_dpus(&before.config) != confirmed_by_dpus(&instance.config);
+        let mut renewal = Renewal::NowOrNever;
+        if reaches_dpus && !replaces_update && settles_for_tenant(&tx.host_record(&instance.host).await?, now) {
+            renewal = Renewal::Deferred;
+        } else if reaches_dpus || replaces_update {
+            instance.desired_instance_version = before.desired_instance_version.next(now.micros());
+        }
+        instance.config_version = before.config_version.next(now.micros());
+
+        let site = self.active_network()?;
+        check_size(tx, &site, instance, Some(before)).await?;
+        Box::pin(self.check_public_update(tx, before, instance)).await?;
+        tx.store_instance(instance, before.config_version, before.desired_instance_version).await?;
+
+        let cause = format!("changed {}", changed_fields(before, instance).join(", "));
+        if renewal == Renewal::Deferred {
+            tx.renew_or_defer(vec![instance.clone()], &cause, &caller.to_string(), now).await?;
+        }
+        if replaces_update {
+            renew_host_network(tx, &instance.host, now).await?;
+        }
+        if before.config.os != instance.config.os {
+            self.check_keys_served(&tx.host_record(&instance.host).await?, instance, Some(before))?;
+            follow_update(tx, before, now).await?;
+        }
+        tx.note_instance(instance, &cause, &caller.to_string(), now).await?;
+        Ok(renewal)
     }
 
     /// Stores the operating system and the labels of `wanted` under the next version. This installs nothing.
     pub(in crate::ops) async fn store_operating_system(
         &self,
-        tx: &mut store::Tx,
+        tx: &mut Tx,
         before: &Instance,
         mut wanted: Instance,
         now: Timestamp,
@@ -188,7 +255,7 @@ impl Operations {
     /// Checks the new config of an instance, and brings it into the form in which it is stored.
     async fn normalize_update(
         &self,
-        tx: &mut store::Tx,
+        tx: &mut Tx,
         config: &mut forge::InstanceConfig,
         tenant: &TenantName,
         instance: &Instance,
@@ -211,13 +278,10 @@ impl Operations {
     }
 }
 
-/// Names of what differs from the present instance.
-fn changed_fields(
-    instance: &Instance,
-    config: &forge::InstanceConfig,
-    metadata: &forge::Metadata,
-) -> Vec<&'static str> {
-    let before = &instance.config;
+/// Returns the names of the fields in which an instance differs from its former self.
+fn changed_fields(former: &Instance, instance: &Instance) -> Vec<&'static str> {
+    let before = &former.config;
+    let config = &instance.config;
     let fields = [
         ("tenant", before.tenant != config.tenant),
         ("os", before.os != config.os),
@@ -225,7 +289,7 @@ fn changed_fields(
         ("infiniband", before.infiniband != config.infiniband),
         ("network_security_group_id", before.network_security_group_id != config.network_security_group_id),
         ("dpu_extension_services", before.dpu_extension_services != config.dpu_extension_services),
-        ("metadata", instance.metadata != *metadata),
+        ("metadata", former.metadata != instance.metadata),
     ];
     fields.into_iter().filter(|(_, differs)| *differs).map(|(field, _)| field).collect()
 }
