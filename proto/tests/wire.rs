@@ -61,6 +61,16 @@ const HOLDINGS: &[&str] = &[
     "field forge.DpuHoldings 8 unchanged_since string implicit",
     "field forge.DpuHoldings 9 public_addresses string repeated",
 ];
+/// What this product adds to say more of an instance than NICo's states can.
+const ACTUAL_STATUS: &[&str] = &[
+    "field forge.InstanceStatus 10002 actual forge.InstanceActualStatus message",
+    "message forge.InstanceActualStatus",
+    "field forge.InstanceActualStatus 1 state string implicit",
+    "field forge.InstanceActualStatus 2 power string implicit",
+    "field forge.InstanceActualStatus 3 conditions string repeated",
+    "field forge.InstanceActualStatus 4 addresses string repeated",
+    "field forge.InstanceActualStatus 5 public_addresses string repeated",
+];
 /// What this product adds to make DPUs poll at once.
 const NOTIFICATIONS: &[&str] = &[
     "rpc forge.Forge WatchNetworkConfig forge.NetworkConfigWatchRequest stream forge.NetworkConfigNotification",
@@ -263,7 +273,9 @@ const ADDED_FOR_INFINIBAND: &[&str] = &[
 fn every_field_value_and_rpc_is_the_deployed_one() {
     let ours = lines_of(&FileDescriptorSet::decode(proto::DESCRIPTORS).unwrap());
     let deployed = rows().filter(|row| row[0] != "absent").map(|row| row.join(" "));
-    let more = [ADDED_FOR_SYSTEMS, POWER, HOLDINGS, NOTIFICATIONS, ROLLOUTS, INFINIBAND, ADDED_FOR_INFINIBAND].concat();
+    let more =
+        [ADDED_FOR_SYSTEMS, ACTUAL_STATUS, POWER, HOLDINGS, NOTIFICATIONS, ROLLOUTS, INFINIBAND, ADDED_FOR_INFINIBAND]
+            .concat();
     let deployed = deployed.chain(more.into_iter().map(str::to_owned));
     let spoken: BTreeSet<String> = deployed.chain(ADDED.into_iter().chain(NEWER).map(str::to_owned)).collect();
     let missing: Vec<_> = spoken.difference(&ours).collect();

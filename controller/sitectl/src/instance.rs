@@ -178,7 +178,7 @@ pub(crate) enum InstanceCommand {
         details: bool,
         /// Waits until the instance is in this state
         #[arg(long, value_parser = state)]
-        wait_for: Option<TenantState>,
+        wait_for: Option<String>,
         /// Timeout of the wait, e.g. `5m`; a bare number means seconds
         #[arg(long, value_name = "TIME", default_value = "10m", value_parser = seconds)]
         timeout: u64,
@@ -190,7 +190,7 @@ pub(crate) enum InstanceCommand {
         instance: One,
         /// The state
         #[arg(long = "for", value_name = "STATE", value_parser = state, default_value = "ready")]
-        wanted: TenantState,
+        wanted: String,
         /// Timeout, e.g. `5m`; a bare number means seconds
         #[arg(long, value_name = "TIME", default_value = "10m", value_parser = seconds)]
         timeout: u64,
@@ -221,7 +221,7 @@ pub(crate) async fn run(
             let waiting = create.common.wait;
             let instance = create.detailed(&mut controller).await?;
             if waiting.wait {
-                return wait(&mut controller, instance, TenantState::Ready, waiting.timeout, format).await;
+                return wait(&mut controller, instance, "ready", waiting.timeout, format).await;
             }
             format.answer(&view(&mut controller, instance).await?, View::text)
         }
@@ -345,7 +345,7 @@ pub(crate) async fn run(
             controller.forge.release_instance(request).await.map_err(failure)?;
             let id = found.id.unwrap_or_default();
             if wait {
-                until(&mut controller, &id, TenantState::Terminated, timeout).await?;
+                until(&mut controller, &id, "terminated", timeout).await?;
             }
             let said = if wait { "is deleted" } else { "is being deleted" };
             format.answer(&serde_json::json!({"id": id.value}), |_| format!("instance {} {said}", id.value))
@@ -360,11 +360,11 @@ pub(crate) async fn run(
             let Some(wanted) = wait_for else {
                 return format.answer(&view(&mut controller, found).await?, View::text);
             };
-            wait(&mut controller, found, wanted, timeout, format).await
+            wait(&mut controller, found, &wanted, timeout, format).await
         }
         InstanceCommand::Wait { instance, wanted, timeout } => {
             let found = instance.find(&mut controller).await?;
-            wait(&mut controller, found, wanted, timeout, format).await
+            wait(&mut controller, found, &wanted, timeout, format).await
         }
         InstanceCommand::Reach(reach) => reach.run(&mut controller, format).await,
         InstanceCommand::History { instance } => {
@@ -466,7 +466,7 @@ async fn reboot(
 async fn wait(
     controller: &mut Controller,
     instance: forge::Instance,
-    wanted: TenantState,
+    wanted: &str,
     timeout: u64,
     format: Format,
 ) -> Result<String, Failure> {
@@ -481,25 +481,30 @@ async fn wait(
 async fn until(
     controller: &mut Controller,
     id: &common::InstanceId,
-    wanted: TenantState,
+    wanted: &str,
     timeout: u64,
 ) -> Result<Option<forge::Instance>, Failure> {
     const PAUSE: Duration = Duration::from_millis(500);
-    let (began, mut line, mut news) = (Instant::now(), LiveLine::default(), String::new());
+    let began = Instant::now();
+    let mut line = LiveLine::default();
+    let mut news = String::new();
     let polling = async {
         loop {
             let found = by_id(controller, id).await?;
-            match found.as_ref().map_or(TenantState::Terminated, view::state_of) {
-                state if state == wanted => return Ok(found),
-                TenantState::Terminated => return Err(Failure::NotFound(format!("instance {} is gone", id.value))),
-                _ => {
-                    let view = view(controller, found.unwrap_or_default()).await?;
-                    if let Some(failure) = view.failed_installation().filter(|_| wanted == TenantState::Ready) {
-                        return Err(Failure::Refused(failure));
-                    }
-                    news = view.progress();
-                }
+            let state = found.as_ref().map_or_else(|| "terminated".to_owned(), view::state_of);
+            if state == wanted {
+                return Ok(found);
             }
+            if state == "terminated" {
+                return Err(Failure::NotFound(format!("instance {} is gone", id.value)));
+            }
+            let view = view(controller, found.unwrap_or_default()).await?;
+            if wanted == "ready"
+                && let Some(failure) = view.failed_installation()
+            {
+                return Err(Failure::Refused(failure));
+            }
+            news = view.progress();
             line.set(&span(began.elapsed()), &news);
             tokio::time::sleep(PAUSE).await;
         }
@@ -507,11 +512,7 @@ async fn until(
     let answer = tokio::time::timeout(Duration::from_secs(timeout), polling).await;
     answer.unwrap_or_else(|_| {
         let last = if news.is_empty() { news } else { format!(", but {news}") };
-        Err(Failure::Refused(format!(
-            "instance {} is not {} after {timeout} s{last}",
-            id.value,
-            view::state_name(wanted)
-        )))
+        Err(Failure::Refused(format!("instance {} is not {wanted} after {timeout} s{last}", id.value)))
     })
 }
 
@@ -520,9 +521,12 @@ async fn view(controller: &mut Controller, instance: forge::Instance) -> Result<
     Ok(View::new(instance, host.as_ref()))
 }
 
-fn state(text: &str) -> Result<TenantState, String> {
-    TenantState::from_str_name(&text.to_uppercase()).ok_or_else(|| {
-        "expected provisioning, ready, configuring, updating, terminating, terminated, repairing, failed or invalid"
-            .into()
-    })
+fn state(text: &str) -> Result<String, &'static str> {
+    let name = text.to_lowercase();
+    if name == "stopped" || TenantState::from_str_name(&name.to_uppercase()).is_some() {
+        return Ok(name);
+    }
+    Err(
+        "expected provisioning, ready, configuring, stopped, updating, terminating, terminated, repairing, failed or invalid",
+    )
 }

@@ -156,7 +156,8 @@ impl Census {
         let rack = self.add_to_rack(record, host.dpus_ready.into(), stage);
         let troubles = Trouble::all_of(&host).collect();
         let Some(AttentionGroup { trouble, reason: gist }) = group else { return };
-        let urgency = Urgency::of(&host, record, rules, instance.as_ref().map(|instance| instance.seen.state.as_str()));
+        let urgency =
+            Urgency::of(&host, record, rules, instance.as_ref().map(|instance| instance.seen.actual_state.as_str()));
         *rack.attention.entry(urgency).or_default() += 1;
         let reports = record.health.values().flatten().chain(&record.rack_health);
         let mut messages = reports.flat_map(|applied| &applied.report.alerts).map(|alert| alert.message.as_str());

@@ -12,24 +12,30 @@ use crate::api::{as_viewer, forge::ForgeService};
 /// An instance's status, without its config, which can have the tenant's secrets.
 #[derive(Debug, Clone, Default, Serialize)]
 pub(super) struct TenantView {
-    /// Empty if the instance is gone.
-    pub(super) state: String,
+    /// NICo's state, which only programs get. It is empty if the instance is gone.
+    state: String,
+    pub(super) actual_state: String,
     pub(super) state_details: String,
+    pub(super) public_addresses: Vec<String>,
 }
 
 impl TenantView {
     pub(super) async fn of(forge: &ForgeService, instance: InstanceId) -> Result<Self, Status> {
         let request = as_viewer(InstancesByIdsRequest { instance_ids: vec![instance.into()] });
         let found = forge.find_instances_by_ids(request).await?.into_inner().instances.pop();
-        let Some(status) = found.and_then(|found| found.status?.tenant) else { return Ok(Self::default()) };
+        let Some(status) = found.and_then(|found| found.status) else { return Ok(Self::default()) };
+        let of_nico = status.tenant.unwrap_or_default();
+        let actual = status.actual.unwrap_or_default();
         Ok(Self {
-            state: status.state().as_str_name().to_lowercase(),
-            state_details: clipped(&status.state_details, 600),
+            state: of_nico.state().as_str_name().to_lowercase(),
+            actual_state: actual.state,
+            state_details: clipped(&of_nico.state_details, 600),
+            public_addresses: actual.public_addresses,
         })
     }
 
     pub(super) fn tone(&self) -> &'static str {
-        match self.state.as_str() {
+        match self.actual_state.as_str() {
             "ready" => "good",
             "failed" | "invalid" => "bad",
             _ => "used",
@@ -37,6 +43,6 @@ impl TenantView {
     }
 
     pub(super) fn html(&self) -> Markup {
-        html! { (badge(self.tone(), &self.state)) " " (self.state_details) }
+        html! { (badge(self.tone(), &self.actual_state)) " " (self.state_details) }
     }
 }

@@ -12,10 +12,7 @@ use super::{
     active_rules::ActiveRules,
     availability::{Availability, availability, describe_alert},
 };
-use crate::facts;
-
-/// A DPU has this alert for a while after each change of its configuration. It is no fault.
-const SETTLING_PROBE: &str = "PostConfigCheckWait";
+use crate::{facts, status::dpu_health::SETTLING_PROBE};
 
 /// Answers questions about a host by the rules that decide it, for requests that need an immediate response.
 #[derive(Debug, Clone)]

@@ -1,11 +1,11 @@
 //! What the site knows to be in the way of a tenant's instance. Tenants are told this under every pack of rules. Pure.
 
-use fleet::{HostRecord, OutcomeKind};
+use fleet::{HostRecord, InstallStage, OutcomeKind, RequestKind};
 use rules::{Purpose, RuleSet};
 use types::Timestamp;
 
 use super::{
-    dpu_health::silent_dpus,
+    dpu_health::{has_faulty_dpu, silent_dpus},
     power::{Power, is_stopped},
 };
 use crate::findings::OPERATOR_STOP;
@@ -15,9 +15,11 @@ pub(crate) enum Condition {
     Quarantined,
     Fenced,
     Silent,
+    Degraded,
     Off,
     TurnedOffByOperator,
     Held,
+    InstallationFailed,
 }
 
 impl Condition {
@@ -30,17 +32,20 @@ impl Condition {
         if record.fenced_dpu().is_some() {
             conditions.push(Self::Fenced);
         }
-        conditions.extend(Self::of_power(record, rules, now));
+        conditions.extend(Self::of_running(record, rules, now));
         let outcome = &record.life.outcome;
         let is_request_failing = outcome.kind == OutcomeKind::Error && !record.requests.is_empty();
         if outcome.interlock().is_some() || is_request_failing {
             conditions.push(Self::Held);
         }
+        if has_failed_installation(record) {
+            conditions.push(Self::InstallationFailed);
+        }
         conditions
     }
 
-    /// A host is off or silent at times while the site works on it, which is no condition.
-    fn of_power(record: &HostRecord, rules: &RuleSet, now: Timestamp) -> Option<Self> {
+    /// A host is off, silent or without its links at times while the site works on it, which is no condition.
+    fn of_running(record: &HostRecord, rules: &RuleSet, now: Timestamp) -> Option<Self> {
         if is_stopped(record, rules) && Power::of(record, rules, now) == Power::Off {
             let instance = record.instance.as_ref()?;
             let is_by_operator = OPERATOR_STOP.of(record).is_some_and(|stop| stop.value == instance.id);
@@ -51,6 +56,10 @@ impl Condition {
         if should_run && silent_dpus(record, rules, now) > 0 {
             return Some(Self::Silent);
         }
+        // A fault makes no difference to the tenant of a host that is cut off anyway.
+        if should_run && record.host.quarantine.is_none() && has_faulty_dpu(record) {
+            return Some(Self::Degraded);
+        }
         None
     }
 
@@ -60,8 +69,10 @@ impl Condition {
             Self::Quarantined => "quarantined",
             Self::Fenced => "fenced",
             Self::Silent => "silent",
+            Self::Degraded => "degraded",
             Self::Off | Self::TurnedOffByOperator => "off",
             Self::Held => "held",
+            Self::InstallationFailed => "installation_failed",
         }
     }
 
@@ -71,14 +82,24 @@ impl Condition {
             Self::Quarantined => "the site's operators have quarantined the host, which cuts it off from the network",
             Self::Fenced => "the host's network takes no changes until the site's operators have checked it",
             Self::Silent => "the host's network card does not report, so the host may be off or cut off",
+            Self::Degraded => "the host's network card reports a fault, such as a link that is down",
             Self::Off => "the host is off",
             Self::TurnedOffByOperator => "the site's operators have turned the host off",
             Self::Held => "the site cannot act on the host now, so requests may have to wait for its operators",
+            // The details have the installer's own account.
+            Self::InstallationFailed => "",
         }
     }
 
     /// Returns false if the tenant's system and its traffic go on as before.
     pub(crate) fn prevents_readiness(self) -> bool {
-        self != Self::Held
+        !matches!(self, Self::Held | Self::Degraded)
     }
+}
+
+/// Returns true if only a new request would install the tenant's system.
+fn has_failed_installation(record: &HostRecord) -> bool {
+    let is_kept = record.instance.as_ref().is_some_and(|instance| instance.deletion_requested_at.is_none());
+    let has_failed = record.installation().is_some_and(|last| matches!(last.stage, InstallStage::Failed { .. }));
+    is_kept && has_failed && record.request(RequestKind::CustomIpxe).is_none()
 }

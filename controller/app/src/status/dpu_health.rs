@@ -4,9 +4,12 @@ use std::time::Duration;
 
 use fleet::{ApplyMode, Dpu, HostRecord};
 use rules::{Argument, Decision, Purpose, RuleSet};
-use types::Timestamp;
+use types::{HealthAlert, Timestamp};
 
 use crate::facts::AGENT_SOURCE;
+
+/// A DPU has this alert for a while after each change of its configuration. It is no fault.
+pub(crate) const SETTLING_PROBE: &str = "PostConfigCheckWait";
 
 /// For rules that have no timeout `dpu_up_threshold`.
 const DEFAULT_SILENCE_LIMIT: Duration = Duration::from_secs(300);
@@ -37,6 +40,22 @@ pub(crate) fn silent_dpus(record: &HostRecord, rules: &RuleSet, now: Timestamp) 
     let since = now.before(silence_limit(rules));
     let is_silent = |dpu: &&Dpu| record.observations.get(&dpu.id).is_none_or(|seen| seen.observed_at < since);
     record.dpus.iter().filter(is_silent).count() as u64
+}
+
+/// Returns true if the agent of one of a host's DPUs reports a fault. While a DPU settles, its alerts are no faults.
+pub(crate) fn has_faulty_dpu(record: &HostRecord) -> bool {
+    record.dpus.iter().any(|dpu| {
+        let alerts = own_alerts(record, dpu);
+        !alerts.is_empty() && alerts.iter().all(|alert| alert.id != SETTLING_PROBE)
+    })
+}
+
+/// Returns the alerts of a DPU's agent, or those of the report that replaces the agent's.
+fn own_alerts<'a>(record: &'a HostRecord, dpu: &Dpu) -> &'a [HealthAlert] {
+    let reports = record.health.get(&dpu.id).map(Vec::as_slice).unwrap_or_default();
+    let replacing = reports.iter().find(|applied| applied.mode == ApplyMode::Replace);
+    let counted = replacing.or_else(|| reports.iter().find(|applied| applied.report.source == AGENT_SOURCE));
+    counted.map(|applied| applied.report.alerts.as_slice()).unwrap_or_default()
 }
 
 /// A DPU is healthy if its agent has reported and no report on it has an alert. As for the rules, a report with mode

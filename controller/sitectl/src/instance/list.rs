@@ -14,13 +14,13 @@ use super::{
     lookup::{all, in_batches},
     view::{self, View},
 };
-use crate::{connect::Controller, failure::Failure, output::Format, terminal};
+use crate::{connect::Controller, failure::Failure, output::Format};
 
 #[derive(clap::Args, Default, PartialEq)]
 pub(crate) struct List {
     /// Only the instance with this name, or those that were created with it
     name: Option<String>,
-    /// Only those that --details shows in this state, e.g. `ready`, `stopped` or `failed`
+    /// Only those in this state, e.g. `ready`, `stopped` or `failed`
     #[arg(long)]
     state: Option<String>,
     /// Only those with this label
@@ -63,9 +63,6 @@ impl List {
             View::new(instance, host.copied())
         };
         let views: Vec<View> = instances.into_iter().map(view).collect();
-        if terminal::is_interactive() && views.iter().any(View::is_ready_with_details) {
-            terminal::warn("some instances that are listed as ready are stopped or have a notice: add --details");
-        }
         format.list(&views, view::list(&views))
     }
 

@@ -9,13 +9,9 @@ use proto::{
     },
     site::{HostSummary, InstanceChange},
 };
-use rules::Purpose;
 use serde::Serialize;
 
-use crate::{
-    output::{Listing, fields, table},
-    purpose::is_in_state_for,
-};
+use crate::output::{Listing, fields, table};
 
 /// An instance as operators see it: flat, and with names instead of ids.
 #[derive(Serialize)]
@@ -27,12 +23,16 @@ pub(crate) struct View {
     instance_type: String,
     tenant: String,
     hostname: String,
-    state: &'static str,
+    /// NICo's state, which only programs get.
+    state: String,
+    actual_state: String,
     state_details: String,
+    power: String,
+    conditions: Vec<String>,
+    addresses: Vec<String>,
+    public_addresses: Vec<String>,
     /// The host's state, and what it waits for.
     host_state: String,
-    #[serde(skip)]
-    is_host_in_use: bool,
     quarantined: bool,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     protected: bool,
@@ -101,32 +101,21 @@ struct InterfaceView {
     prefixes: Vec<String>,
 }
 
-/// The tenant's state of an instance.
-pub(crate) fn state_of(instance: &Instance) -> TenantState {
-    let tenant = instance.status.as_ref().and_then(|status| status.tenant.as_ref());
-    tenant.map_or(TenantState::Invalid, |tenant| tenant.state())
+/// Returns the state that an instance is shown in. A controller of an earlier release sends only NICo's.
+pub(crate) fn state_of(instance: &Instance) -> String {
+    let actual = instance.status.as_ref().and_then(|status| status.actual.as_ref());
+    actual.map_or_else(|| nico_state(instance), |actual| actual.state.clone())
 }
 
-/// A state as options and output spell it.
-pub(crate) fn state_name(state: TenantState) -> &'static str {
-    match state {
-        TenantState::Provisioning => "provisioning",
-        TenantState::Ready => "ready",
-        TenantState::Configuring => "configuring",
-        TenantState::Terminating => "terminating",
-        TenantState::Terminated => "terminated",
-        TenantState::Failed => "failed",
-        TenantState::DpuReprovisioning => "dpu_reprovisioning",
-        TenantState::HostReprovisioning => "host_reprovisioning",
-        TenantState::Updating => "updating",
-        TenantState::Invalid => "invalid",
-        TenantState::Repairing => "repairing",
-    }
+fn nico_state(instance: &Instance) -> String {
+    let tenant = instance.status.as_ref().and_then(|status| status.tenant.as_ref());
+    tenant.map_or(TenantState::Invalid, |tenant| tenant.state()).as_str_name().to_lowercase()
 }
 
 impl View {
     pub(crate) fn new(instance: Instance, host: Option<&HostSummary>) -> Self {
-        let state = state_name(state_of(&instance));
+        let state = nico_state(&instance);
+        let actual_state = state_of(&instance);
         let machine_id = instance.machine_id.unwrap_or_default().id;
         let host_state = host.map(|host| match host.reason.as_str() {
             "" => host.state.clone(),
@@ -136,6 +125,7 @@ impl View {
         let tenant = config.tenant.unwrap_or_default();
         let status = instance.status.unwrap_or_default();
         let network = status.network.clone().unwrap_or_default();
+        let actual = status.actual.clone().unwrap_or_default();
         let services = config.dpu_extension_services.unwrap_or_default().service_configs;
         let image = match config.os.and_then(|os| os.variant) {
             Some(Variant::Image(image)) => image,
@@ -164,13 +154,17 @@ impl View {
             name: instance.metadata.unwrap_or_default().name,
             host: host.map(|host| host.name.clone()).unwrap_or_default(),
             host_state: host_state.unwrap_or_default(),
-            is_host_in_use: host.is_some_and(|host| is_in_state_for(host, Purpose::InUse)),
             quarantined: host.is_some_and(|host| host.quarantined),
             machine_id,
             instance_type: instance.instance_type_id.unwrap_or_default(),
             tenant: tenant.tenant_organization_id,
             hostname: tenant.hostname.unwrap_or_default(),
             state,
+            actual_state,
+            power: actual.power,
+            conditions: actual.conditions,
+            addresses: actual.addresses,
+            public_addresses: actual.public_addresses,
             synced: status.configs_synced() == SyncState::Synced,
             network_synced: network.configs_synced() == SyncState::Synced,
             services: services.iter().map(|one| format!("{}@{}", one.service_id, one.version)).collect(),
@@ -186,30 +180,25 @@ impl View {
         }
     }
 
-    /// Returns true if its state is `ready` although there is more to say, as when it is stopped.
-    pub(crate) fn is_ready_with_details(&self) -> bool {
-        self.state == state_name(TenantState::Ready) && !self.state_details.is_empty()
-    }
-
     /// Says in one line how far it is. A tenant cannot read the state of its host.
     pub(crate) fn progress(&self) -> String {
         if self.host_state.is_empty() && self.state_details.is_empty() {
-            self.state.to_owned()
+            self.actual_state.clone()
         } else if self.host_state.is_empty() {
-            format!("{}: {}", self.state, self.state_details)
+            format!("{}: {}", self.actual_state, self.state_details)
         } else if self.state_details.is_empty() || self.image.is_empty() {
-            format!("{}; {} is in {}", self.state, self.host, self.host_state)
+            format!("{}; {} is in {}", self.actual_state, self.host, self.host_state)
         } else {
-            format!("{}: {}; {} is in {}", self.state, self.state_details, self.host, self.host_state)
+            format!("{}: {}; {} is in {}", self.actual_state, self.state_details, self.host, self.host_state)
         }
     }
 
     /// Why its installation has failed, and what helps. Unlike a failure of its host, this never passes by itself.
     pub(crate) fn failed_installation(&self) -> Option<String> {
         let name = if self.name.is_empty() { &self.id } else { &self.name };
-        (self.state == state_name(TenantState::Failed) && self.is_host_in_use).then(|| {
+        (self.actual_state == "failed" && self.conditions.iter().any(|one| one == "installation_failed")).then(|| {
             format!(
-                "instance {name} has failed: {}\nRetry with `sitectl instance reboot {name} --reinstall`, which also \
+                "instance {name} has failed: {}\nRetry with `sitectl instance reinstall {name}`, which also \
                  takes --image and --sha256, or delete the instance.",
                 self.state_details
             )
@@ -244,12 +233,13 @@ impl View {
             ("type", self.instance_type.clone()),
             ("tenant", self.tenant.clone()),
             ("hostname", self.hostname.clone()),
-            ("state", self.state.to_owned()),
+            ("state", self.actual_state.clone()),
             ("details", self.state_details.clone()),
             ("host state", self.host_state.clone()),
             ("quarantine", quarantine),
             ("protected", protection.to_owned()),
             ("network", format!("{}  {synced}", self.network_config_version)),
+            ("public addresses", self.public_addresses.join(" ")),
             ("infiniband", self.infiniband.as_ref().map(infiniband).unwrap_or_default()),
             ("services", self.services.join(" ")),
             ("image", self.image.clone()),
@@ -316,13 +306,12 @@ pub(crate) fn history(changes: &[InstanceChange]) -> String {
 /// Instances as a table.
 pub(crate) fn list(views: &[View]) -> Listing {
     let row = |view: &View| {
-        let addresses: Vec<&str> =
-            view.interfaces.iter().flat_map(|i| i.addresses.iter().map(String::as_str)).collect();
+        let addresses = [view.addresses.as_slice(), &view.public_addresses].concat();
         [
             view.name.clone(),
             view.host.clone(),
             view.tenant.clone(),
-            view.state.to_owned(),
+            view.actual_state.clone(),
             addresses.join(" "),
             view.id.clone(),
         ]
@@ -342,7 +331,7 @@ mod tests {
 
     #[test]
     fn progress_leaves_out_a_host_that_the_caller_cannot_read() {
-        let mut view = View { state: "configuring", ..View::new(Instance::default(), None) };
+        let mut view = View { actual_state: "configuring".to_owned(), ..View::new(Instance::default(), None) };
         assert_eq!(view.progress(), "configuring");
         view.state_details = "the network is changing".to_owned();
         assert_eq!(view.progress(), "configuring: the network is changing");

@@ -115,7 +115,7 @@ impl Row for ListedInstance {
             td { (host_link(&self.host)) }
             td { (state_link(&self.host_state)) }
             td { @for vpc in &self.vpcs { (vpc_link(vpc)) " " } }
-            td { (clipped(&self.addresses.join(", "), 120)) }
+            td { (clipped(&[self.addresses.as_slice(), &self.seen.public_addresses].concat().join(", "), 120)) }
             td { (ago(&self.created_at, now)) }
         }
     }

@@ -7,7 +7,10 @@ use proto::{MachineId, common, forge, site};
 use store::{InstanceChange, StoreError, Tx};
 use types::Timestamp;
 
-use super::tenant_view::{mask_secrets, tenant_view, terminated};
+use super::{
+    actual_status::STATES,
+    tenant_view::{mask_secrets, tenant_view, terminated},
+};
 use crate::ops::{
     bounds::instance_bytes,
     caller::{Caller, Permission, Role},
@@ -71,24 +74,26 @@ impl Operations {
             Some((key, value)) => forge::Label { key: key.to_owned(), value: Some(value.to_owned()) },
             None => forge::Label { key: request.label.clone(), value: None },
         });
-        let state = (!request.state.is_empty()).then(|| {
-            let state = forge::TenantState::from_str_name(&request.state.to_uppercase());
-            state.ok_or_else(|| invalid("state", "is not a state of instances, such as `ready`"))
-        });
-        let state = state.transpose()?;
+        let state = request.state.to_lowercase();
+        let is_of_nico = forge::TenantState::from_str_name(&state.to_uppercase()).is_some();
+        if !state.is_empty() && !STATES.contains(&state.as_str()) && !is_of_nico {
+            return Err(invalid("state", "is not a state of instances, such as `ready`"));
+        }
         let filter = forge::InstanceSearchFilter { label, ..forge::InstanceSearchFilter::default() };
         let mut found = positions(&rented_hosts(&cache, caller, &tenants), |instance| {
             Some((instance.created_at, instance.id)) > after
                 && matches(&filter, vpc, instance)
                 && (name.is_empty() || instance.metadata.name.to_lowercase() == name)
         });
-        if let Some(state) = state {
+        if !state.is_empty() {
             let mut in_state = Vec::new();
             for position in found {
                 tokio::task::consume_budget().await;
                 let seen =
-                    cache.host_of_instance(position.1).and_then(|host| self.instance_on(&cache, &host)?.status?.tenant);
-                in_state.extend(seen.filter(|seen| seen.state() == state).map(|_| position));
+                    cache.host_of_instance(position.1).and_then(|host| self.instance_on(&cache, &host)?.status?.actual);
+                if seen.is_some_and(|seen| seen.state == state) {
+                    in_state.push(position);
+                }
                 if in_state.len() == page.rows() as usize {
                     break;
                 }

@@ -1,5 +1,6 @@
 //! The life of an instance, from its allocation to its release.
 
+pub(super) mod actual_status;
 pub(super) mod allocate;
 pub(super) mod config;
 mod extension_service;

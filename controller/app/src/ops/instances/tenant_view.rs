@@ -9,7 +9,11 @@ use rules::{Prevented, TenantState};
 use store::InstanceChange;
 use types::Timestamp;
 
-use super::{install_view::installation_details, interface_view::interface_statuses};
+use super::{
+    actual_status::{actual_status, terminated_status},
+    install_view::installation_details,
+    interface_view::interface_statuses,
+};
 use crate::{
     ops::infiniband::{interface_status, link_trouble},
     rule_packs::RuleQueries,
@@ -43,15 +47,19 @@ pub(super) fn tenant_view(
     if is_in_use && let Some(trouble) = infiniband.as_ref().and_then(|status| link_trouble(status, record)) {
         add_detail(&mut details, &trouble);
     }
-    for condition in Condition::all_of(record, &queries.rules().of(record), Timestamp::now()) {
+    let rules = queries.rules().of(record);
+    let conditions = Condition::all_of(record, &rules, Timestamp::now());
+    for condition in &conditions {
         add_detail(&mut details, condition.details());
     }
+    let actual = actual_status(&instance, record, &rules, state, &conditions);
     forge::Instance {
         id: Some(instance.id.into()),
         machine_id: Some((&instance.host).into()),
         status: Some(forge::InstanceStatus {
             tenant: Some(forge::InstanceTenantStatus { state: state as i32, state_details: details }),
             network: Some(forge::InstanceNetworkStatus { interfaces, other_interfaces, configs_synced: network_sync }),
+            actual: Some(actual),
             infiniband,
             configs_synced: sync(pending.is_none() && !changes_addresses),
             pending_updates: unapproved_updates(record, queries.switches())
@@ -138,7 +146,11 @@ pub(in crate::ops) fn terminated(last: InstanceChange) -> forge::Instance {
     forge::Instance {
         id: Some(last.instance.into()),
         machine_id: Some((&last.host).into()),
-        status: Some(forge::InstanceStatus { tenant: Some(tenant), ..Default::default() }),
+        status: Some(forge::InstanceStatus {
+            tenant: Some(tenant),
+            actual: Some(terminated_status()),
+            ..Default::default()
+        }),
         network_config_version: last.desired_instance_version.to_string(),
         config_version: last.config_version.to_string(),
         config: Some(last.config),

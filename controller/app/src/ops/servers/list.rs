@@ -32,7 +32,7 @@ use crate::ops::{
     context::Operations,
     detailed_error::{DetailedError, field_error, invalid_field},
     error::OpError,
-    instances::named_items::unknown,
+    instances::{actual_status::STATES, named_items::unknown},
     paging::{Page, PageSize, page_token_error},
     tenant_name::{TenantFilter, TenantName},
     tenants::{accounts::check_tenant_exists, capacity::rented_hosts},
@@ -45,19 +45,6 @@ const MAX_WAIT_SECONDS: u32 = 100;
 const MIN_PAUSE: Duration = Duration::from_millis(250);
 /// A waiting request pauses this many times as long as its page took to build, so it uses about 2 % of a core at most.
 const PAUSE_FACTOR: u32 = 50;
-/// A server shows one of these states. They belong to the API, and are not the states of the rules.
-const STATES: [&str; 10] = [
-    "provisioning",
-    "ready",
-    "configuring",
-    "stopped",
-    "updating",
-    "repairing",
-    "terminating",
-    "terminated",
-    "failed",
-    "invalid",
-];
 
 /// A list is sorted by tenant, name and id. This is a tuple because page tokens hold it as a JSON array.
 type SortKey = (String, String, String);

@@ -13,27 +13,22 @@
 //!
 //! 1. Read the host again, and check the tenant of the instance that it has now.
 //! 2. Read the status, which is a second look at the cache, and check that it is the same instance's.
-//! 3. Combine the status with the power state, and replace ids and stored names with the names that the caller knows.
+//! 3. Take the state from that status, and replace ids and stored names with the names that the caller knows.
 
 use data_encoding::HEXLOWER;
-use fleet::{Instance, InstanceInterface, RequestKind, SiteCache};
-use proto::{MachineId, forge::TenantState, tenants::Server};
-use rules::Purpose;
+use fleet::{Instance, SiteCache};
+use proto::{MachineId, tenants::Server};
 use sha2::{Digest as _, Sha256};
-use types::Timestamp;
 
 use super::{
     labels::{IMAGE_NAME, PLACEMENT_GROUP, SAME, is_reserved, label},
     system::{key_names, user_data_of},
 };
-use crate::{
-    ops::{
-        caller::{Caller, Role},
-        context::Operations,
-        instances::reserved_labels::is_protected,
-        tenants::capacity::type_of,
-    },
-    status::{conditions::Condition, power::Power},
+use crate::ops::{
+    caller::{Caller, Role},
+    context::Operations,
+    instances::reserved_labels::is_protected,
+    tenants::capacity::type_of,
 };
 
 impl Operations {
@@ -49,32 +44,19 @@ impl Operations {
             return None;
         }
         let status = instance_view.status?;
-        let tenant_status = status.tenant.unwrap_or_default();
-        let rules = self.queries.rules().of(&record);
-        let now = Timestamp::now();
-        let power = Power::of(&record, &rules, now);
-        let conditions = Condition::all_of(&record, &rules, now);
-        let state = match tenant_status.state() {
-            TenantState::Ready if record.request(RequestKind::CustomIpxe).is_some() => TenantState::Provisioning,
-            TenantState::Ready if conditions.iter().any(|condition| condition.prevents_readiness()) => {
-                TenantState::Configuring
-            }
-            state => state,
-        };
-        let is_host_at_rest = rules.is_for(Purpose::InUse, &record.life.state);
-        let addresses = instance.interfaces.iter().flat_map(InstanceInterface::addresses);
+        let actual = status.actual?;
         let labels = instance.metadata.labels.iter().filter(|label| !is_reserved(&label.key));
         Some(Server {
             id: instance.id.to_string(),
             name: instance.metadata.name.clone(),
             tenant: instance.tenant.clone(),
-            state: server_state(state, power, is_host_at_rest),
-            power: power.name().to_owned(),
-            details: tenant_status.state_details,
+            state: actual.state,
+            power: actual.power,
+            details: status.tenant.unwrap_or_default().state_details,
             r#type: type_of(instance).to_owned(),
             rack: record.host.rack.clone().unwrap_or_default(),
-            addresses: addresses.map(|address| address.to_string()).collect(),
-            public_addresses: fleet::network::public_addresses(&record).iter().map(ToString::to_string).collect(),
+            addresses: actual.addresses,
+            public_addresses: actual.public_addresses,
             vpc: caller.shown(&vpc_name(cache, instance).unwrap_or_default()).to_owned(),
             security_group: caller.shown(instance.own_group().unwrap_or_default()).to_owned(),
             partition: partition_name(cache, instance).unwrap_or_default(),
@@ -88,20 +70,8 @@ impl Operations {
             same: label(instance, SAME).unwrap_or_default().to_owned(),
             ssh_keys: key_names(instance),
             user_data_sha256: user_data_sha256(caller, instance),
-            conditions: conditions.iter().map(|condition| condition.name().to_owned()).collect(),
+            conditions: actual.conditions,
         })
-    }
-}
-
-/// Returns the state that a server shows. A host is at rest while its tenant uses it and the site does no work on it. A
-/// host that is off during such work is not `stopped`.
-fn server_state(instance_state: TenantState, power: Power, is_host_at_rest: bool) -> String {
-    match power {
-        Power::Off if is_host_at_rest && instance_state != TenantState::Terminating => "stopped".to_owned(),
-        Power::Starting | Power::Stopping | Power::Unknown if instance_state == TenantState::Ready => {
-            "configuring".to_owned()
-        }
-        _ => instance_state.as_str_name().to_lowercase(),
     }
 }
 

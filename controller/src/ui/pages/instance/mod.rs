@@ -126,7 +126,7 @@ impl View for InstancePage {
         let command = |words| Command::new(words).argument(&self.id);
         html! {
             p class={ "notice verdict " (self.seen.tone()) } {
-                "The tenant sees " strong { (self.seen.state) }
+                "The tenant sees " strong { (self.seen.actual_state) }
                 @if !self.seen.state_details.is_empty() { ": " (self.seen.state_details) }
             }
             div { @if self.quarantined { p.notice.held { "Its host is quarantined." } } }
@@ -156,6 +156,9 @@ impl InstancePage {
                 dt { "Tenant" } dd { (tenant_link(&self.tenant)) }
                 dt { "Host" } dd { (host_link(&self.host)) @if !self.rack.is_empty() { " in rack " (rack_link(&self.rack)) } }
                 dt { "Its state" } dd { (state_link(&self.host_state)) div { (self.host_reason) } }
+                @if !self.seen.public_addresses.is_empty() {
+                    dt { "Public addresses" } dd { (self.seen.public_addresses.join(", ")) }
+                }
                 dt { "Created" } dd { (ago(&self.created_at, now)) }
                 @if let Some(at) = &self.released_at { dt { "Released" } dd { (ago(at, now)) } }
                 (self.os.html())

@@ -1,0 +1,70 @@
+//! The one state that people and scripts are shown of an instance. Pure.
+//!
+//! # Invariant
+//!
+//! An instance is `ready` only while its host is on, its network is as its tenant has asked, and no reinstallation is due.
+//!
+//! # The failure that it prevents
+//!
+//! NICo's states call a stopped or quarantined instance ready. A script that waits for that would go on while the host is off.
+
+use fleet::{HostRecord, Instance, InstanceInterface, RequestKind, network::public_addresses};
+use proto::forge::{InstanceActualStatus, TenantState};
+use rules::{Purpose, RuleSet};
+use types::Timestamp;
+
+use crate::status::{conditions::Condition, power::Power};
+
+/// An instance has one of these states. They belong to the API, and are not the states of the rules.
+pub(in crate::ops) const STATES: [&str; 10] = [
+    "provisioning",
+    "ready",
+    "configuring",
+    "stopped",
+    "updating",
+    "repairing",
+    "terminating",
+    "terminated",
+    "failed",
+    "invalid",
+];
+
+/// Corrects `nico_state` by what NICo's states cannot say.
+pub(super) fn actual_status(
+    instance: &Instance,
+    record: &HostRecord,
+    rules: &RuleSet,
+    nico_state: TenantState,
+    conditions: &[Condition],
+) -> InstanceActualStatus {
+    let power = Power::of(record, rules, Timestamp::now());
+    let mut state = nico_state;
+    let awaits_reinstallation = record.request(RequestKind::CustomIpxe).is_some();
+    if matches!(state, TenantState::Ready | TenantState::Configuring) && awaits_reinstallation {
+        state = TenantState::Provisioning;
+    }
+    let is_impeded = power != Power::On || conditions.iter().any(|condition| condition.prevents_readiness());
+    if state == TenantState::Ready && is_impeded {
+        state = TenantState::Configuring;
+    }
+    // A host that is off while the site works on it is not `stopped`, nor is one that it is about to start.
+    let is_at_rest =
+        rules.is_for(Purpose::InUse, &record.life.state) && state != TenantState::Terminating && !awaits_reinstallation;
+    let addresses = instance.interfaces.iter().flat_map(InstanceInterface::addresses);
+    InstanceActualStatus {
+        state: if power == Power::Off && is_at_rest { "stopped".to_owned() } else { state_name(state) },
+        power: power.name().to_owned(),
+        conditions: conditions.iter().map(|condition| condition.name().to_owned()).collect(),
+        addresses: addresses.map(|address| address.to_string()).collect(),
+        public_addresses: public_addresses(record).iter().map(ToString::to_string).collect(),
+    }
+}
+
+/// Returns the status of an instance that is gone.
+pub(super) fn terminated_status() -> InstanceActualStatus {
+    InstanceActualStatus { state: state_name(TenantState::Terminated), ..Default::default() }
+}
+
+fn state_name(state: TenantState) -> String {
+    state.as_str_name().to_lowercase()
+}
