@@ -7,11 +7,12 @@ use std::{
 };
 
 use fleet::{
-    HostRecord, InterlockSettings, NewHost, Observation, OthersFulfil, SecurityGroup, SiteCache, VirtualFunctions,
-    WipeSettings, network::SiteNetwork,
+    ApiToken, HostRecord, InstanceId, InterlockSettings, NewHost, Observation, OthersFulfil, SecurityGroup, SiteCache,
+    VirtualFunctions, Vpc, VpcId, VpcPrefix, WipeSettings, hardware::WipeRecord, network::SiteNetwork,
 };
 use proto::{common, forge, health, site, site::PendingRequest, tenants};
 use rules::Purposes;
+use store::{AuditEvent, TokenSecret};
 use tokio::sync::watch;
 
 use crate::{
@@ -127,162 +128,66 @@ impl Operations {
     }
 }
 
-/// An [`OpError`] cannot name the field of a request, as a `DetailedError` does.
-impl Operations {
-    /// Calls [`Self::create_tenant_detailed`], and drops the details of its error.
-    #[deprecated(note = "its error lacks the field: use `create_tenant_detailed`")]
-    pub async fn create_tenant(
-        &self,
-        caller: &Caller,
-        request: tenants::CreateTenantRequest,
-    ) -> Result<tenants::Tenant, OpError> {
-        Ok(Box::pin(self.create_tenant_detailed(caller, request)).await?)
-    }
+/// Declares operations that call their successors, and drop the field that a `DetailedError` names.
+macro_rules! without_field {
+    ($($released:ident => $successor:ident($($argument:ident: $type:ty),*) -> $result:ty;)*) => {
+        impl Operations {$(
+            #[doc = concat!("Calls [`Self::", stringify!($successor), "`], and drops the details of its error.")]
+            #[deprecated(note = "its error lacks the field: add `_detailed` to its name")]
+            pub async fn $released(&self, caller: &Caller, $($argument: $type),*) -> Result<$result, OpError> {
+                Ok(Box::pin(self.$successor(caller, $($argument),*)).await?)
+            }
+        )*}
+    };
+}
 
-    /// Calls [`Self::update_tenant_detailed`], and drops the details of its error.
-    #[deprecated(note = "its error lacks the field: use `update_tenant_detailed`")]
-    pub async fn update_tenant(
-        &self,
-        caller: &Caller,
-        request: tenants::UpdateTenantRequest,
-    ) -> Result<tenants::Tenant, OpError> {
-        Ok(Box::pin(self.update_tenant_detailed(caller, request)).await?)
-    }
-
-    /// Calls [`Self::delete_tenant_detailed`], and drops the details of its error.
-    #[deprecated(note = "its error lacks the field: use `delete_tenant_detailed`")]
-    pub async fn delete_tenant(&self, caller: &Caller, name: &str) -> Result<(), OpError> {
-        Ok(Box::pin(self.delete_tenant_detailed(caller, name)).await?)
-    }
-
-    /// Calls [`Self::tenants_detailed`], and drops the details of its error.
-    #[deprecated(note = "its error lacks the field: use `tenants_detailed`")]
-    pub async fn tenants(
-        &self,
-        caller: &Caller,
-        request: &tenants::ListTenantsRequest,
-    ) -> Result<tenants::Tenants, OpError> {
-        Ok(Box::pin(self.tenants_detailed(caller, request)).await?)
-    }
-
-    /// Calls [`Self::usage_detailed`], and drops the details of its error.
-    #[deprecated(note = "its error lacks the field: use `usage_detailed`")]
-    pub async fn usage(
-        &self,
-        caller: &Caller,
-        request: &tenants::ListUsageRequest,
-    ) -> Result<tenants::UsageRecords, OpError> {
-        Ok(Box::pin(self.usage_detailed(caller, request)).await?)
-    }
-
-    /// Calls [`Self::instance_types_detailed`], and drops the details of its error.
-    #[deprecated(note = "its error lacks the field: use `instance_types_detailed`")]
-    pub async fn instance_types(&self, caller: &Caller, tenant: &str) -> Result<Vec<tenants::InstanceType>, OpError> {
-        Ok(Box::pin(self.instance_types_detailed(caller, tenant)).await?)
-    }
-
-    /// Calls [`Self::put_image_detailed`], and drops the details of its error.
-    #[deprecated(note = "its error lacks the field: use `put_image_detailed`")]
-    pub async fn put_image(&self, caller: &Caller, request: tenants::Image) -> Result<tenants::Image, OpError> {
-        Ok(Box::pin(self.put_image_detailed(caller, request)).await?)
-    }
-
-    /// Calls [`Self::put_ssh_key_detailed`], and drops the details of its error.
-    #[deprecated(note = "its error lacks the field: use `put_ssh_key_detailed`")]
-    pub async fn put_ssh_key(&self, caller: &Caller, request: tenants::SshKey) -> Result<tenants::SshKey, OpError> {
-        Ok(Box::pin(self.put_ssh_key_detailed(caller, request)).await?)
-    }
-
-    /// Calls [`Self::delete_item_detailed`], and drops the details of its error.
-    #[deprecated(note = "its error lacks the field: use `delete_item_detailed`")]
-    pub async fn delete_item(&self, caller: &Caller, kind: &str, request: &tenants::NamedRef) -> Result<(), OpError> {
-        Ok(Box::pin(self.delete_item_detailed(caller, kind, request)).await?)
-    }
-
-    /// Calls [`Self::images_detailed`], and drops the details of its error.
-    #[deprecated(note = "its error lacks the field: use `images_detailed`")]
-    pub async fn images(&self, caller: &Caller, tenant: &str) -> Result<Vec<tenants::Image>, OpError> {
-        Ok(Box::pin(self.images_detailed(caller, tenant)).await?)
-    }
-
-    /// Calls [`Self::ssh_keys_detailed`], and drops the details of its error.
-    #[deprecated(note = "its error lacks the field: use `ssh_keys_detailed`")]
-    pub async fn ssh_keys(&self, caller: &Caller, tenant: &str) -> Result<Vec<tenants::SshKey>, OpError> {
-        Ok(Box::pin(self.ssh_keys_detailed(caller, tenant)).await?)
-    }
-
-    /// Calls [`Self::put_security_group_detailed`], and drops the details of its error.
-    #[deprecated(note = "its error lacks the field: use `put_security_group_detailed`")]
-    pub async fn put_security_group(
-        &self,
-        caller: &Caller,
-        request: site::SecurityGroup,
-    ) -> Result<SecurityGroup, OpError> {
-        Ok(Box::pin(self.put_security_group_detailed(caller, request)).await?)
-    }
-
-    /// Calls [`Self::update_instance_detailed`], and drops the details of its error.
-    #[deprecated(note = "its error lacks the field: use `update_instance_detailed`")]
-    pub async fn update_instance(
-        &self,
-        caller: &Caller,
-        request: forge::InstanceConfigUpdateRequest,
-    ) -> Result<forge::Instance, OpError> {
-        Ok(Box::pin(self.update_instance_detailed(caller, request)).await?)
-    }
-
-    /// Calls [`Self::list_servers_detailed`], and drops the details of its error.
-    #[deprecated(note = "its error lacks the field: use `list_servers_detailed`")]
-    pub async fn list_servers(
-        &self,
-        caller: &Caller,
-        request: &tenants::ListServersRequest,
-    ) -> Result<tenants::Servers, OpError> {
-        Ok(Box::pin(self.list_servers_detailed(caller, request)).await?)
-    }
-
-    /// Calls [`Self::server_detailed`], and drops the details of its error.
-    #[deprecated(note = "its error lacks the field: use `server_detailed`")]
-    pub async fn server(&self, caller: &Caller, request: &tenants::ServerRef) -> Result<tenants::Server, OpError> {
-        Ok(Box::pin(self.server_detailed(caller, request)).await?)
-    }
-
-    /// Calls [`Self::set_server_power_detailed`], and drops the details of its error.
-    #[deprecated(note = "its error lacks the field: use `set_server_power_detailed`")]
-    pub async fn set_server_power(
-        &self,
-        caller: &Caller,
-        request: &tenants::ServerRef,
-        is_on: bool,
-    ) -> Result<tenants::Server, OpError> {
-        Ok(Box::pin(self.set_server_power_detailed(caller, request, is_on)).await?)
-    }
-
-    /// Calls [`Self::update_server_detailed`], and drops the details of its error.
-    #[deprecated(note = "its error lacks the field: use `update_server_detailed`")]
-    pub async fn update_server(
-        &self,
-        caller: &Caller,
-        request: &tenants::UpdateServerRequest,
-    ) -> Result<tenants::Server, OpError> {
-        Ok(Box::pin(self.update_server_detailed(caller, request)).await?)
-    }
-
-    /// Calls [`Self::delete_server_detailed`], and drops the details of its error.
-    #[deprecated(note = "its error lacks the field: use `delete_server_detailed`")]
-    pub async fn delete_server(&self, caller: &Caller, request: &tenants::ServerRef) -> Result<(), OpError> {
-        Ok(Box::pin(self.delete_server_detailed(caller, request)).await?)
-    }
-
-    /// Calls [`Self::create_servers_detailed`], and drops the details of its error.
-    #[deprecated(note = "its error lacks the field: use `create_servers_detailed`")]
-    pub async fn create_servers(
-        &self,
-        caller: &Caller,
-        request: &tenants::CreateServersRequest,
-    ) -> Result<Vec<tenants::Server>, OpError> {
-        Ok(Box::pin(self.create_servers_detailed(caller, request)).await?)
-    }
+without_field! {
+    allocate_any_host => allocate_any_host_detailed(request: forge::InstanceAllocationRequest) -> forge::Instance;
+    allocate_any_hosts => allocate_any_hosts_detailed(requests: Vec<forge::InstanceAllocationRequest>)
+        -> Vec<forge::Instance>;
+    allocate_batch_once => allocate_batch_once_detailed(requests: Vec<forge::InstanceAllocationRequest>)
+        -> Vec<forge::Instance>;
+    allocate_instance => allocate_instance_detailed(request: forge::InstanceAllocationRequest) -> forge::Instance;
+    allocate_instances => allocate_instances_detailed(requests: Vec<forge::InstanceAllocationRequest>)
+        -> Vec<forge::Instance>;
+    allocate_once => allocate_once_detailed(key: Option<&str>, request: forge::InstanceAllocationRequest)
+        -> forge::Instance;
+    attach_security_group => attach_security_group_detailed(vpc: &str, group: Option<&str>) -> ();
+    audit_events => audit_events_detailed(request: &site::ListActsRequest) -> (Vec<AuditEvent>, String);
+    create_api_token => create_api_token_detailed(request: site::CreateApiTokenRequest) -> (ApiToken, TokenSecret);
+    create_partition => create_partition_detailed(request: forge::IbPartitionCreationRequest) -> forge::IbPartition;
+    create_segment => create_segment_detailed(request: &site::CreateSegmentRequest) -> VpcPrefix;
+    create_servers => create_servers_detailed(request: &tenants::CreateServersRequest) -> Vec<tenants::Server>;
+    create_tenant => create_tenant_detailed(request: tenants::CreateTenantRequest) -> tenants::Tenant;
+    create_vpc => create_vpc_detailed(request: &site::CreateVpcRequest) -> Vpc;
+    delete_item => delete_item_detailed(kind: &str, request: &tenants::NamedRef) -> ();
+    delete_partition => delete_partition_detailed(id: Option<&common::IbPartitionId>) -> ();
+    delete_server => delete_server_detailed(request: &tenants::ServerRef) -> ();
+    delete_tenant => delete_tenant_detailed(name: &str) -> ();
+    find_instance_ids => find_instance_ids_detailed(filter: &forge::InstanceSearchFilter) -> Vec<InstanceId>;
+    find_instances => find_instances_detailed(ids: &[common::InstanceId]) -> Vec<forge::Instance>;
+    find_partitions => find_partitions_detailed(ids: &[common::IbPartitionId]) -> Vec<forge::IbPartition>;
+    images => images_detailed(tenant: &str) -> Vec<tenants::Image>;
+    instance_types => instance_types_detailed(tenant: &str) -> Vec<tenants::InstanceType>;
+    list_instances => list_instances_detailed(request: &site::ListInstancesRequest) -> site::ListInstancesResponse;
+    list_servers => list_servers_detailed(request: &tenants::ListServersRequest) -> tenants::Servers;
+    peer_vpcs => peer_vpcs_detailed(request: &site::PeerVpcsRequest) -> ();
+    put_image => put_image_detailed(request: tenants::Image) -> tenants::Image;
+    put_security_group => put_security_group_detailed(request: site::SecurityGroup) -> SecurityGroup;
+    put_ssh_key => put_ssh_key_detailed(request: tenants::SshKey) -> tenants::SshKey;
+    release_instance => release_instance_detailed(request: forge::InstanceReleaseRequest) -> ();
+    restart_instance => restart_instance_detailed(request: forge::InstancePowerRequest) -> ();
+    server => server_detailed(request: &tenants::ServerRef) -> tenants::Server;
+    set_server_power => set_server_power_detailed(request: &tenants::ServerRef, is_on: bool) -> tenants::Server;
+    ssh_keys => ssh_keys_detailed(tenant: &str) -> Vec<tenants::SshKey>;
+    tenants => tenants_detailed(request: &tenants::ListTenantsRequest) -> tenants::Tenants;
+    update_instance => update_instance_detailed(request: forge::InstanceConfigUpdateRequest) -> forge::Instance;
+    update_partition => update_partition_detailed(request: forge::IbPartitionUpdateRequest) -> forge::IbPartition;
+    update_server => update_server_detailed(request: &tenants::UpdateServerRequest) -> tenants::Server;
+    update_tenant => update_tenant_detailed(request: tenants::UpdateTenantRequest) -> tenants::Tenant;
+    update_vpc => update_vpc_detailed(request: &site::UpdateVpcRequest) -> VpcId;
+    usage => usage_detailed(request: &tenants::ListUsageRequest) -> tenants::UsageRecords;
+    wipe_records => wipe_records_detailed(request: &site::ListWipesRequest) -> (Vec<WipeRecord>, String);
 }
 
 impl Interlock {

@@ -56,23 +56,19 @@ pub(super) fn warned<T>(warning: Option<String>, answer: Result<Response<T>, Sta
     Ok(response)
 }
 
-/// Returns the status for a call on tenants or servers, with its reason and its field.
-pub(super) fn reasoned_status(refusal: DetailedError) -> Status {
-    let mut status = status_of(refusal.error(), Code::NotFound);
-    // Clients get only the names of top-level fields. A path such as `rules[1].source` is in the message alone.
-    if let Some(field) = refusal.field()
-        && !field.contains(['.', '['])
-        && let Ok(field) = field.parse()
-    {
+/// Returns the status for an error, with its reason and its field. `missing` is the code for a row that the store misses.
+fn status_of(refusal: &DetailedError, missing: Code) -> Status {
+    let error = refusal.error();
+    let code = code(error, missing);
+    let mut status = with_reason(Status::new(code, error.to_string()), reason_of(error, code));
+    let field = refusal.field().map(|field| match error {
+        OpError::InBatch { index, .. } => format!("instance_requests[{index}].{field}"),
+        _ => field.to_owned(),
+    });
+    if let Some(field) = field.and_then(|field| field.parse().ok()) {
         status.metadata_mut().insert(proto::ERROR_FIELD, field);
     }
     status
-}
-
-/// Returns the status for an error, with its reason. `missing` is the code for a row that the store misses.
-fn status_of(error: &OpError, missing: Code) -> Status {
-    let code = code(error, missing);
-    with_reason(Status::new(code, error.to_string()), reason_of(error, code))
 }
 
 /// Returns the reason that the operation has given, or else the one for the error's kind.
@@ -89,13 +85,13 @@ fn reason_of(error: &OpError, code: Code) -> &'static str {
 
 /// The status for agents and tenants. A row that the store misses is never `NOT_FOUND`: a DPU that gets it isolates its
 /// host, so only an operation that has looked for the DPU may return it.
-pub(super) fn forge_status(error: OpError) -> Status {
-    status_of(&error, Code::FailedPrecondition)
+pub(super) fn forge_status(error: impl Into<DetailedError>) -> Status {
+    status_of(&error.into(), Code::FailedPrecondition)
 }
 
-/// The status for operators.
-pub(crate) fn site_status(error: OpError) -> Status {
-    status_of(&error, Code::NotFound)
+/// The status for the calls of the service `Site`.
+pub(crate) fn site_status(error: impl Into<DetailedError>) -> Status {
+    status_of(&error.into(), Code::NotFound)
 }
 
 /// Also logs failures of the database. `missing` is the code for a row that the store misses.
@@ -138,9 +134,9 @@ mod tests {
 
     #[test]
     fn the_field_comes_from_the_error_and_never_from_its_message() {
-        let field_of = |refusal| reasoned_status(refusal).metadata().get(proto::ERROR_FIELD).cloned();
+        let field_of = |refusal: DetailedError| site_status(refusal).metadata().get(proto::ERROR_FIELD).cloned();
         assert_eq!(field_of(app::ops::invalid_field("name", "is missing")).unwrap(), "name");
-        assert!(field_of(app::ops::invalid_field("rules[1].source", "is missing")).is_none());
+        assert_eq!(field_of(app::ops::invalid_field("rules[1].source", "is missing")).unwrap(), "rules[1].source");
         assert!(field_of(OpError::Unavailable("timeout: try again".to_owned()).into()).is_none());
     }
 

@@ -37,14 +37,19 @@ impl Failure {
         Self::new(Code::InvalidArgument, message)
     }
 
-    /// Refuses a place in a request. As with operations, only the name of a top-level field becomes `field`.
+    /// Refuses a place in a request.
     pub(super) fn invalid_at(place: &str, why: impl std::fmt::Display) -> Self {
-        const MAX_NAME_BYTES: usize = 64;
-        let mut failure = Self::invalid(format!("{place}: {why}"));
-        if place.len() <= MAX_NAME_BYTES && place.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_') {
-            failure.field = Some(place.to_owned());
+        Self::invalid(format!("{place}: {why}")).with_field(place)
+    }
+
+    /// Names the refused field, if the text looks like the path of one.
+    pub(super) fn with_field(mut self, path: &str) -> Self {
+        const MAX_PATH_BYTES: usize = 128;
+        let is_of_path = |byte: u8| byte.is_ascii_alphanumeric() || b"_.[]".contains(&byte);
+        if path.len() <= MAX_PATH_BYTES && path.bytes().all(is_of_path) {
+            self.field = Some(path.to_owned());
         }
-        failure
+        self
     }
 
     pub(super) fn internal(cause: impl ToString) -> Self {

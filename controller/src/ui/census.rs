@@ -118,9 +118,9 @@ impl Census {
             }
             census.add(host, &record, &rules, affected);
         }
-        census.types = ops.recount_instance_types(&viewer()).await.map_err(|error| site_status(error.into()))?;
+        census.types = ops.recount_instance_types(&viewer()).await.map_err(site_status)?;
         let tenants = ops.tenants_detailed(&viewer(), &ListTenantsRequest::default()).await;
-        census.tenants = tenants.map_err(|error| site_status(error.into()))?.tenants;
+        census.tenants = tenants.map_err(site_status)?.tenants;
         for hosts in census.groups.values_mut() {
             hosts.sort_by(|one, other| one.state_since.cmp(&other.state_since));
         }

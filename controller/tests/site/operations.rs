@@ -59,7 +59,7 @@ async fn a_commit_records_its_author_and_marks_the_hosts_that_changed() {
     ops.create_enrolment_token(&operator(), &choice, Duration::from_secs(60)).await.unwrap();
     ops.remove_dpu(&operator(), "host-2-dpu1").await.unwrap();
     assert_eq!(dirty.take().await, [host(2)]);
-    let (events, _) = ops.audit_events(&operator(), &site::ListActsRequest::default()).await.unwrap();
+    let (events, _) = ops.audit_events_detailed(&operator(), &site::ListActsRequest::default()).await.unwrap();
     let found: Vec<_> = events.iter().map(|event| [&event.author, &event.reason, &event.host, &event.what]).collect();
     let expected = [
         ["ada", "a test", "host-2", "forgot DPU host-2-dpu1"],
@@ -87,7 +87,7 @@ async fn added_hosts_are_audited_and_marked_like_any_change() {
     };
     assert_eq!(ops.add_hosts(&operator(), &[new]).await.unwrap().added, 1);
     assert_eq!(dirty.take().await, [host(7)]);
-    let (events, _) = ops.audit_events(&operator(), &site::ListActsRequest::default()).await.unwrap();
+    let (events, _) = ops.audit_events_detailed(&operator(), &site::ListActsRequest::default()).await.unwrap();
     let found: Vec<_> = events.iter().map(|event| [&event.author, &event.reason, &event.host, &event.what]).collect();
     assert_eq!(found, [["ada", "a test", "host-7", "added hosts: 1 new, 0 known"]]);
 }
@@ -101,15 +101,18 @@ async fn pages_of_audit_events_miss_and_repeat_none_while_more_are_added(databas
         ops.set_quarantine(&ada, &host(n), None).await.unwrap();
         ops.clear_quarantine(&ada, &host(n)).await.unwrap();
     }
-    let (all, _) = ops.audit_events(&ada, &site::ListActsRequest::default()).await.unwrap();
+    let (all, _) = ops.audit_events_detailed(&ada, &site::ListActsRequest::default()).await.unwrap();
     let (first, page_token) =
-        ops.audit_events(&ada, &site::ListActsRequest { limit: 2, ..Default::default() }).await.unwrap();
+        ops.audit_events_detailed(&ada, &site::ListActsRequest { limit: 2, ..Default::default() }).await.unwrap();
     ops.set_quarantine(&ada, &host(1), None).await.unwrap();
     let request = site::ListActsRequest { limit: 2, page_token, ..Default::default() };
-    let (second, end) = ops.audit_events(&ada, &request).await.unwrap();
+    let (second, end) = ops.audit_events_detailed(&ada, &request).await.unwrap();
     // The plain token of an earlier release.
     let page_token = format!("{}_{}", first[1].at.micros(), first[1].request_id);
-    assert_eq!(ops.audit_events(&ada, &site::ListActsRequest { page_token, ..request }).await.unwrap().0, second);
+    assert_eq!(
+        ops.audit_events_detailed(&ada, &site::ListActsRequest { page_token, ..request }).await.unwrap().0,
+        second
+    );
     assert_eq!(([first, second].concat(), end.as_str()), (all, ""));
 }
 
@@ -154,15 +157,15 @@ async fn an_allocation_tells_a_lost_race_from_a_host_that_nobody_can_have() {
     let (site, vpc) = ready_site(&database).await;
     let (ops, _) = operations(&site, &shipped_pack());
     let on = |n| allocation(n, vec![interface(&vpc.prefixes[0])]);
-    ops.allocate_instance(&operator(), on(1)).await.unwrap();
-    let second = ops.allocate_instance(&operator(), on(1)).await;
+    ops.allocate_instance_detailed(&operator(), on(1)).await.unwrap();
+    let second = ops.allocate_instance_detailed(&operator(), on(1)).await.map_err(OpError::from);
     assert!(matches!(&second, Err(OpError::HostTaken { host: taken, .. }) if *taken == host(1)), "{second:?}");
 
     // Without its primary DPU, a host is refused by name and skipped by the search.
     site.forget_dpu(&dpu(2, 0)).await;
-    let named = ops.allocate_instance(&operator(), on(2)).await;
+    let named = ops.allocate_instance_detailed(&operator(), on(2)).await.map_err(OpError::from);
     assert!(matches!(&named, Err(OpError::InvalidArgument(why)) if why.ends_with("no primary DPU")), "{named:?}");
-    let any = ops.allocate_any_host(&operator(), on(2)).await.unwrap_err();
+    let any = ops.allocate_any_host_detailed(&operator(), on(2)).await.map_err(OpError::from).unwrap_err();
     assert_eq!(any.to_string(), "none of 1 Ready hosts can be allocated: 1 × no primary DPU");
 }
 
@@ -182,7 +185,10 @@ async fn the_alert_of_a_fenced_dpu_has_the_classifications_of_the_rules() {
     let (ops, _) = operations(&site, &pack);
     let running = RunningVersions { network: "V70-T1733950583707475".parse().ok(), instance: None };
     ops.dpu_config(&operator(), &dpu(1, 0), ConfigPoll { running, ..ConfigPoll::default() }).await.unwrap_err();
-    let refusal = ops.allocate_instance(&operator(), allocation(1, vec![interface(&vpc.prefixes[0])])).await;
+    let refusal = ops
+        .allocate_instance_detailed(&operator(), allocation(1, vec![interface(&vpc.prefixes[0])]))
+        .await
+        .map_err(OpError::from);
     assert!(matches!(refusal, Err(OpError::Unallocatable { .. })), "{refusal:?}");
     let reports = ops.machine_reports(&operator(), &dpu(1, 0)).await.unwrap();
     let alerts: Vec<_> = reports.iter().flat_map(|one| &one.report.alerts).map(|one| &one.classifications).collect();

@@ -1,6 +1,6 @@
 //! An error that carries the refused field of its request as data.
 //!
-//! The calls on tenants and servers send the field to their clients, and servers rename the fields of instances. Neither
+//! The calls that tenants make send the field to their clients, and servers rename the fields of instances. Neither
 //! reads it out of the message. [`OpError`] has no place for a field, and programs match on its variants, so
 //! [`DetailedError`] keeps the field beside it.
 //!
@@ -12,6 +12,8 @@ use std::fmt::Display;
 use store::StoreError;
 
 use super::{error::OpError, reason::Reason};
+
+const PAGE_TOKEN_FAULT: &str = "is not the next_page_token of this list";
 
 /// An [`OpError`] with the field of the request that it is about, if it is about one.
 #[derive(Debug, Clone, thiserror::Error)]
@@ -49,6 +51,11 @@ pub(super) fn name_taken(kind: &str, name: &str) -> DetailedError {
     field_error(OpError::AlreadyExists, "name", format!("there is {kind} `{name}` already")).because(Reason::NameTaken)
 }
 
+/// Returns the error for a token that no page has returned.
+pub(super) fn page_token_error() -> DetailedError {
+    invalid_field("page_token", PAGE_TOKEN_FAULT)
+}
+
 /// Returns one error for several invalid fields. Its message names them all, and its field is the first.
 pub(super) fn invalid_fields(faults: Vec<FieldFault>) -> DetailedError {
     let Some((first, others)) = faults.split_first() else {
@@ -78,6 +85,19 @@ impl DetailedError {
         self.fault.as_ref()
     }
 
+    /// Says which field has caused an error whose message names none. An error that has a field keeps it.
+    pub(super) fn about(self, field: &str) -> Self {
+        let is_of_site = matches!(
+            *self.error,
+            OpError::Store(StoreError::Unavailable { .. } | StoreError::Failed { .. } | StoreError::Gone { .. })
+        );
+        if self.fault.is_some() || is_of_site {
+            return self;
+        }
+        let fault = FieldFault { field: field.to_owned(), why: self.error.to_string() };
+        Self { error: self.error, fault: Some(fault) }
+    }
+
     /// Adds the reason by which clients tell this refusal from others of its kind.
     pub(super) fn because(self, reason: Reason) -> Self {
         Self { error: Box::new(self.error.because(reason)), fault: self.fault }
@@ -98,6 +118,13 @@ impl DetailedError {
     }
 }
 
+impl OpError {
+    /// Works like [`DetailedError::about`].
+    pub(super) fn about(self, field: &str) -> DetailedError {
+        DetailedError::from(self).about(field)
+    }
+}
+
 impl From<DetailedError> for OpError {
     fn from(detailed: DetailedError) -> Self {
         *detailed.error
@@ -106,6 +133,11 @@ impl From<DetailedError> for OpError {
 
 impl From<OpError> for DetailedError {
     fn from(error: OpError) -> Self {
+        // Lists return an `OpError`, and this is the only one of theirs that is about a field.
+        if matches!(&error, OpError::InvalidArgument(why) if why.strip_prefix("page_token: ") == Some(PAGE_TOKEN_FAULT))
+        {
+            return page_token_error();
+        }
         Self { error: Box::new(error), fault: None }
     }
 }

@@ -32,8 +32,13 @@ const MAX_RESOURCE_NAME_BYTES: usize = 63;
 
 /// The id of a host or a DPU.
 pub fn machine_id(field: &str, id: Option<&common::MachineId>) -> Result<MachineId, OpError> {
-    let id = id.filter(|id| !id.id.is_empty()).ok_or_else(|| invalid(field, "is missing"))?;
-    MachineId::try_from(id).map_err(|error| invalid(field, error))
+    Ok(parse_machine_id(field, id)?)
+}
+
+/// Works like [`machine_id`], and keeps the field in its error.
+pub(super) fn parse_machine_id(field: &str, id: Option<&common::MachineId>) -> Result<MachineId, DetailedError> {
+    let id = id.filter(|id| !id.id.is_empty()).ok_or_else(|| invalid_field(field, "is missing"))?;
+    MachineId::try_from(id).map_err(|error| invalid_field(field, error))
 }
 
 /// The id of a DPU.
@@ -44,8 +49,13 @@ pub fn dpu_id(field: &str, id: Option<&common::MachineId>) -> Result<MachineId, 
 
 /// The id of an instance.
 pub fn instance_id(field: &str, id: Option<&common::InstanceId>) -> Result<InstanceId, OpError> {
-    let id = id.filter(|id| !id.value.is_empty()).ok_or_else(|| invalid(field, "is missing"))?;
-    id.value.parse().map_err(|error| invalid(field, error))
+    Ok(parse_instance_id(field, id)?)
+}
+
+/// Works like [`instance_id`], and keeps the field in its error.
+pub(super) fn parse_instance_id(field: &str, id: Option<&common::InstanceId>) -> Result<InstanceId, DetailedError> {
+    let id = id.filter(|id| !id.value.is_empty()).ok_or_else(|| invalid_field(field, "is missing"))?;
+    id.value.parse().map_err(|error| invalid_field(field, error))
 }
 
 /// An optional version. An empty text counts as absent; an invalid one is refused.

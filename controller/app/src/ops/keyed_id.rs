@@ -11,7 +11,8 @@ use uuid::{Builder, Uuid};
 
 use super::{
     caller::Caller,
-    error::{OpError, invalid},
+    detailed_error::{DetailedError, invalid_field},
+    error::OpError,
     fields::required_text,
     tenant_name::TenantName,
 };
@@ -28,7 +29,7 @@ impl KeyedId {
         caller: &Caller,
         tenant: &TenantName,
         request: &impl prost::Message,
-    ) -> Result<Option<Self>, OpError> {
+    ) -> Result<Option<Self>, DetailedError> {
         let Some(key) = caller.request_key() else { return Ok(None) };
         let key = required_text(HEADER, key)?;
         let of_key = Sha256::new_with_prefix(serde_json::json!([tenant.as_str(), key]).to_string());
@@ -44,12 +45,12 @@ impl KeyedId {
     }
 
     /// Returns true if the same request has created the resource with this id, and an error if only the key was the same.
-    pub(super) fn has_created(self, id: impl Display) -> Result<bool, OpError> {
+    pub(super) fn has_created(self, id: impl Display) -> Result<bool, DetailedError> {
         let Ok(id) = Uuid::try_parse(&id.to_string()) else { return Ok(false) };
         let (own_key, _) = self.0.as_u64_pair();
         let (other_key, _) = id.as_u64_pair();
         if own_key == other_key && id != self.0 {
-            return Err(invalid(HEADER, "was used for another request"));
+            return Err(invalid_field(HEADER, "was used for another request"));
         }
         Ok(id == self.0)
     }

@@ -6,10 +6,7 @@ use serde::{Serialize, de::DeserializeOwned};
 use serde_json::json;
 use types::Timestamp;
 
-use super::{
-    detailed_error::{DetailedError, invalid_field},
-    error::OpError,
-};
+use super::{detailed_error::page_token_error, error::OpError};
 
 /// A page of large entries ends once it has this many bytes. Clients of gRPC accept 4 MiB by default.
 const MAX_PAGE_BYTES: usize = 3 << 20;
@@ -35,11 +32,6 @@ impl PageSize {
 #[must_use]
 pub fn invalid_page_token() -> OpError {
     page_token_error().into()
-}
-
-/// Returns [`invalid_page_token`] with its field. The methods of [`Page`] fail for no other cause.
-pub(super) fn page_token_error() -> DetailedError {
-    invalid_field("page_token", "is not the next_page_token of this list")
 }
 
 /// A requested page of a list.

@@ -133,9 +133,9 @@ async fn a_tenant_beyond_its_budget_can_only_release() {
     assert!(refusal.is_because(Reason::TryAgain) && refusal.to_string().contains("1 MiB a day"), "{refusal}");
 
     let release = forge::InstanceReleaseRequest { id, ..Default::default() };
-    ops.release_instance(&tenant, release.clone()).await.unwrap();
+    ops.release_instance_detailed(&tenant, release.clone()).await.unwrap();
     let changes = site.store.writing().changes();
-    ops.release_instance(&tenant, release).await.unwrap();
+    ops.release_instance_detailed(&tenant, release).await.unwrap();
     assert_eq!(site.store.writing().changes(), changes, "a repeated release stores nothing");
 }
 

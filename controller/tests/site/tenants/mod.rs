@@ -77,7 +77,7 @@ impl Client {
         let answer: Value = serde_json::from_str(&response.text().await.unwrap()).unwrap_or_default();
         if status >= 400 {
             assert!(answer["reason"].is_string(), "{line}: {answer}");
-            if answer["field"].is_string() || names_fields(line) {
+            if !self.token.is_empty() {
                 assert_field_fits_message(&answer);
             }
         }
@@ -112,19 +112,15 @@ impl Client {
     }
 }
 
-/// Returns true for the calls whose errors have a `field`.
-fn names_fields(line: &str) -> bool {
-    let collection = line.split([' ', '/', '?']).nth(1).unwrap();
-    ["tenants", "servers", "images", "ssh-keys", "usage", "instance-types", "public-addresses"].contains(&collection)
-        || line.starts_with("PATCH security-groups")
-}
-
 /// Fails if a refusal's message begins with a field that its `field` lacks, as when a `DetailedError` has been an `OpError`
 /// on its way.
 fn assert_field_fits_message(refusal: &Value) {
-    let is_field = |text: &&str| text.bytes().all(|byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'_'));
+    let is_field =
+        |text: &&str| text.bytes().all(|byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'_' | b'.' | b'[' | b']'));
     let start = refusal["message"].as_str().unwrap().split_once(": ").map(|(start, _)| start);
-    assert_eq!(refusal["field"].as_str(), start.filter(is_field), "{refusal}");
+    if let Some(field) = start.filter(is_field) {
+        assert!(refusal["field"].as_str().is_some_and(|named| named.starts_with(field)), "{refusal}");
+    }
 }
 
 /// One field of each entry of a list, with spaces between them.

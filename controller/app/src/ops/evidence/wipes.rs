@@ -16,6 +16,7 @@ use super::hardware::{check_known_disks, stored_hardware};
 use crate::ops::{
     caller::{Caller, Permission},
     context::Operations,
+    detailed_error::DetailedError,
     error::OpError,
     fields::{cut, short_text},
     paging::{Page, PageSize},
@@ -120,11 +121,11 @@ impl Operations {
     }
 
     /// A page of wipe records, newest first, with the token of the next page. The host may have been deleted.
-    pub async fn wipe_records(
+    pub async fn wipe_records_detailed(
         &self,
         caller: &Caller,
         request: &site::ListWipesRequest,
-    ) -> Result<(Vec<WipeRecord>, String), OpError> {
+    ) -> Result<(Vec<WipeRecord>, String), DetailedError> {
         caller.require(Permission::ReadRecords)?;
         caller.leave_to_operators("host", !request.host.is_empty(), "naming a host")?;
         let given = |field: &str, text: &str| {
@@ -151,15 +152,15 @@ impl Operations {
             match tx.find_host(&host).await {
                 Ok(found) => filter.host = Some(found.id),
                 Err(missing @ StoreError::Missing { .. }) => {
-                    crate::ops::names::deleted_host(tx.deleted_hosts().await?, &host)?;
+                    crate::ops::names::deleted_host(tx.deleted_hosts().await?, &host).map_err(OpError::from)?;
                     filter.host = host.parse().ok();
                     filter.host_name = filter.host.is_none().then(|| host.to_lowercase());
                     let of_host = WipeFilter { serial: None, instance: None, before: None, ..filter.clone() };
                     if tx.wipe_records(&of_host, 1).await?.is_empty() {
-                        return Err(OpError::Store(missing));
+                        return Err(OpError::Store(missing).about("host"));
                     }
                 }
-                Err(error) => return Err(OpError::Store(error)),
+                Err(error) => return Err(error.into()),
             }
         }
         let mut records = tx.wipe_records(&filter, page.rows()).await?;

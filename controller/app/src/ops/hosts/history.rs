@@ -11,9 +11,10 @@ use crate::{
     ops::{
         caller::{Caller, Permission},
         context::Operations,
+        detailed_error::{DetailedError, page_token_error},
         error::OpError,
         names::deleted_host,
-        paging::{Page, PageSize, invalid_page_token, time_and_id},
+        paging::{Page, PageSize, time_and_id},
         tenant_name::TenantFilter,
     },
     status::cycles::{Past, cycles},
@@ -40,11 +41,11 @@ pub struct HostDetails {
 
 impl Operations {
     /// The audit events that match a filter, newest first, and the token of the next page.
-    pub async fn audit_events(
+    pub async fn audit_events_detailed(
         &self,
         caller: &Caller,
         request: &site::ListActsRequest,
-    ) -> Result<(Vec<AuditEvent>, String), OpError> {
+    ) -> Result<(Vec<AuditEvent>, String), DetailedError> {
         caller.require(Permission::ReadRecords)?;
         caller.leave_to_operators("host", !request.host.is_empty(), "naming a host")?;
         let since = match request.since_seconds {
@@ -57,7 +58,7 @@ impl Operations {
         let before = before.as_ref().map(|(at, id)| (*at, id.as_str()));
         // PostgreSQL takes no text with a NUL.
         if before.is_some_and(|(_, id)| id.contains('\0')) {
-            return Err(invalid_page_token());
+            return Err(page_token_error());
         }
         let Some(tenants) = caller.narrow(&TenantFilter::All) else { return Ok((Vec::new(), String::new())) };
         let site::ListActsRequest { host, author, kind, .. } = request;

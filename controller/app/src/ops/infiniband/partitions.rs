@@ -9,8 +9,9 @@ use crate::{
     ops::{
         caller::{Caller, Permission},
         context::Operations,
-        error::{OpError, invalid},
-        fields::{check_metadata, check_name, optional_version, required_tenant},
+        detailed_error::{DetailedError, field_error, invalid_field},
+        error::OpError,
+        fields::{check_metadata, check_name, parse_version, required_tenant},
         in_use::refusal_by_users,
         keyed_id::KeyedId,
         paging::Page,
@@ -27,14 +28,14 @@ const MAX_OF_TENANT: usize = 16;
 
 impl Operations {
     /// Creates a partition. Its key is one that no partition has, and that the agent has read on no port.
-    pub async fn create_partition(
+    pub async fn create_partition_detailed(
         &self,
         caller: &Caller,
         request: forge::IbPartitionCreationRequest,
-    ) -> Result<forge::IbPartition, OpError> {
+    ) -> Result<forge::IbPartition, DetailedError> {
         caller.require(Permission::ManageBelongings)?;
         let pool = self.fabric_settings()?.pool;
-        let config = request.config.clone().ok_or_else(|| invalid("config", "is missing"))?;
+        let config = request.config.clone().ok_or_else(|| invalid_field("config", "is missing"))?;
         let tenant = caller.tenant_for(TENANT, &config.tenant_organization_id)?;
         let metadata = named(request.metadata.clone(), &config.name)?;
         let tenant = required_tenant(TENANT, tenant)?;
@@ -48,7 +49,7 @@ impl Operations {
         caller.leave_to_operators("id", request.id.is_some(), "choosing an id")?;
         caller.leave_to_operators(PKEY, asked.is_some(), "choosing a key")?;
         if let Some(key) = asked.filter(|key| !pool.contains(*key)) {
-            return Err(invalid(PKEY, format_args!("{key} is outside the site's pool, {pool}")));
+            return Err(invalid_field(PKEY, format_args!("{key} is outside the site's pool, {pool}")));
         }
         // The writer is not taken for a tenant that is at its limit, unless the request may be a repeat.
         let mut own = self.store.cached().await?.partitions.all();
@@ -73,22 +74,22 @@ impl Operations {
             "partitions",
         )?;
         if all.iter().any(|other| other.id == id) {
-            return Err(OpError::AlreadyExists(format!("id: there is a partition {id} already")));
+            return Err(field_error(OpError::AlreadyExists, "id", format!("there is a partition {id} already")));
         }
         let may_have_lost_partitions =
             self.store.last_restored_at().is_some() || self.store.unknown_tenant_at().is_some();
         if may_have_lost_partitions && self.fabric.last_complete_report().is_none() {
             let why = "no key is known to be free until the InfiniBand fabric has been read: try again later";
-            return Err(OpError::FailedPrecondition(why.to_owned()).because(Reason::TryAgain));
+            return Err(OpError::FailedPrecondition(why.to_owned()).because(Reason::TryAgain).into());
         }
         let claims = Claims::from_iter(self.fabric.claims_with(&all));
         let pkey = match asked {
             Some(key) if !is_free_key(&claims, key) => {
-                return Err(OpError::AlreadyExists(format!("{PKEY}: {key} is in use")));
+                return Err(field_error(OpError::AlreadyExists, PKEY, format!("{key} is in use")));
             }
             Some(key) => key,
             None => next_key(pool, &claims, &freed_keys(&mut tx).await?)
-                .ok_or_else(|| OpError::Exhausted(format!("{PKEY}: all keys from {pool} are in use")))?,
+                .ok_or_else(|| field_error(OpError::Exhausted, PKEY, format!("all keys from {pool} are in use")))?,
         };
         let partition =
             IbPartition::new(id, tenant.to_string(), pkey, metadata, ConfigVersion::first(Timestamp::now().micros()));
@@ -103,14 +104,14 @@ impl Operations {
     }
 
     /// Replaces a partition's name, description and labels.
-    pub async fn update_partition(
+    pub async fn update_partition_detailed(
         &self,
         caller: &Caller,
         request: forge::IbPartitionUpdateRequest,
-    ) -> Result<forge::IbPartition, OpError> {
+    ) -> Result<forge::IbPartition, DetailedError> {
         caller.require(Permission::ManageBelongings)?;
         let (id, config) = (partition_id("id", request.id.as_ref())?, request.config.unwrap_or_default());
-        let wanted_version = optional_version("if_version_match", request.if_version_match.as_deref())?;
+        let wanted_version = parse_version("if_version_match", request.if_version_match.as_deref())?;
         let mut tx = self.begin(caller).await?;
         let mut partition = tx
             .partition(id)
@@ -128,13 +129,14 @@ impl Operations {
                 "partition {id} is at version {}, not {wanted}",
                 partition.version
             ))
-            .because(Reason::StaleVersion));
+            .because(Reason::StaleVersion)
+            .about("if_version_match"));
         }
         if !["", &partition.tenant].contains(&config.tenant_organization_id.as_str()) {
-            return Err(invalid(TENANT, "must stay as it is"));
+            return Err(invalid_field(TENANT, "must stay as it is"));
         }
         if wanted_key(&config)?.is_some_and(|key| key != partition.pkey) {
-            return Err(invalid(PKEY, "must stay as it is"));
+            return Err(invalid_field(PKEY, "must stay as it is"));
         }
         if is_change {
             partition.metadata = metadata?;
@@ -148,7 +150,11 @@ impl Operations {
     }
 
     /// Deletes a partition that no instance names. The driver `infiniband` frees its key.
-    pub async fn delete_partition(&self, caller: &Caller, id: Option<&common::IbPartitionId>) -> Result<(), OpError> {
+    pub async fn delete_partition_detailed(
+        &self,
+        caller: &Caller,
+        id: Option<&common::IbPartitionId>,
+    ) -> Result<(), DetailedError> {
         caller.require(Permission::ManageBelongings)?;
         let id = partition_id("id", id)?;
         self.store.check_pause()?;
@@ -164,14 +170,14 @@ impl Operations {
         let hosts = site.hosts_using(fleet::Used::Tenant(&partition.tenant));
         let users = hosts.iter().filter_map(|record| record.instance.as_ref()).filter(names_it);
         if let Some(refusal) = refusal_by_users(caller, &format!("partition `{name}` is used by"), users) {
-            return Err(refusal);
+            return Err(refusal.into());
         }
         if !partition.is_terminating {
             partition.is_terminating = true;
             tx.put_partition(&partition).await?;
         }
         tx.describe_for(&partition.tenant, format!("deleted partition {name}"));
-        tx.commit_if_changed().await
+        Ok(tx.commit_if_changed().await?)
     }
 
     /// Returns a page of the partitions that match a filter, by key, and the token of the next page.
@@ -194,14 +200,14 @@ impl Operations {
     }
 
     /// Partitions by id, each once, or one by its name. Unknown ones are omitted.
-    pub async fn find_partitions(
+    pub async fn find_partitions_detailed(
         &self,
         caller: &Caller,
         ids: &[common::IbPartitionId],
-    ) -> Result<Vec<forge::IbPartition>, OpError> {
+    ) -> Result<Vec<forge::IbPartition>, DetailedError> {
         caller.require(Permission::ReadBelongings)?;
         if ids.len() > MAX_IDS {
-            return Err(invalid("ib_partition_ids", format_args!("more than {MAX_IDS} ids")));
+            return Err(invalid_field("ib_partition_ids", format_args!("more than {MAX_IDS} ids")));
         }
         let (site, mut found) = (self.store.cached().await?, Vec::new());
         if let [only] = ids
@@ -232,22 +238,22 @@ fn with_name(site: &SiteCache, caller: &Caller, name: &str) -> Result<Option<for
     Ok(found.map(|partition| view(&partition)))
 }
 
-fn partition_id(field: &str, id: Option<&common::IbPartitionId>) -> Result<IbPartitionId, OpError> {
-    id.ok_or_else(|| invalid(field, "is missing"))?.value.parse().map_err(|error| invalid(field, error))
+fn partition_id(field: &str, id: Option<&common::IbPartitionId>) -> Result<IbPartitionId, DetailedError> {
+    id.ok_or_else(|| invalid_field(field, "is missing"))?.value.parse().map_err(|error| invalid_field(field, error))
 }
 
-fn wanted_key(config: &forge::IbPartitionConfig) -> Result<Option<PKey>, OpError> {
+fn wanted_key(config: &forge::IbPartitionConfig) -> Result<Option<PKey>, DetailedError> {
     config
         .pkey
         .as_deref()
         .filter(|text| !text.is_empty())
         .map(str::parse)
         .transpose()
-        .map_err(|error| invalid(PKEY, error))
+        .map_err(|error| invalid_field(PKEY, error))
 }
 
 /// The metadata of a request, with the name from its config if it has none.
-fn named(metadata: Option<forge::Metadata>, config_name: &str) -> Result<forge::Metadata, OpError> {
+fn named(metadata: Option<forge::Metadata>, config_name: &str) -> Result<forge::Metadata, DetailedError> {
     let mut metadata = check_metadata(metadata.unwrap_or_default())?;
     if metadata.name.is_empty() {
         config_name.clone_into(&mut metadata.name);
@@ -256,12 +262,16 @@ fn named(metadata: Option<forge::Metadata>, config_name: &str) -> Result<forge::
     Ok(metadata)
 }
 
-fn check_unique(all: &[IbPartition], partition: &IbPartition) -> Result<(), OpError> {
+fn check_unique(all: &[IbPartition], partition: &IbPartition) -> Result<(), DetailedError> {
     let mut others = all.iter().filter(|other| other.id != partition.id && !other.is_terminating);
     let name = &partition.metadata.name;
     if others.any(|other| other.tenant == partition.tenant && other.metadata.name == *name) {
-        return Err(OpError::AlreadyExists(format!("metadata.name: the tenant has a partition `{name}` already"))
-            .because(Reason::NameTaken));
+        return Err(field_error(
+            OpError::AlreadyExists,
+            "metadata.name",
+            format!("the tenant has a partition `{name}` already"),
+        )
+        .because(Reason::NameTaken));
     }
     Ok(())
 }

@@ -44,7 +44,7 @@ use crate::{
         context::Operations,
         detailed_error::{DetailedError, field_error, invalid_field},
         error::OpError,
-        fields::{check_metadata, instance_id, machine_id, short_text},
+        fields::{check_metadata, parse_instance_id, parse_machine_id, short_text},
         networks::limits::check_size,
         restore::holdings::check_uncontested,
         tenant_name::TenantName,
@@ -91,11 +91,11 @@ impl Operations {
     ///
     /// # Errors
     /// [`OpError::HostTaken`] or [`OpError::Unallocatable`] if it is the host that prevents it.
-    pub async fn allocate_instance(
+    pub async fn allocate_instance_detailed(
         &self,
         caller: &Caller,
         request: forge::InstanceAllocationRequest,
-    ) -> Result<forge::Instance, OpError> {
+    ) -> Result<forge::Instance, DetailedError> {
         caller.require(Permission::ManageInstances)?;
         caller.leave_to_operators("machine_id", true, "choosing a host")?;
         self.allocate_chosen(caller, request).await
@@ -106,7 +106,7 @@ impl Operations {
         &self,
         caller: &Caller,
         request: forge::InstanceAllocationRequest,
-    ) -> Result<forge::Instance, OpError> {
+    ) -> Result<forge::Instance, DetailedError> {
         let wanted = self.allocation(caller, request)?;
         let site = &*self.active_network()?;
         if caller.tenant().is_some() {
@@ -127,7 +127,7 @@ impl Operations {
             match tx.commit().await {
                 // Somebody has changed the database directly. What is in memory has been read again since.
                 Err(OpError::Store(StoreError::Taken { .. })) if !repeated => repeated = true,
-                done => return done.map(|()| self.view_allocated(allocated)),
+                done => return Ok(done.map(|()| self.view_allocated(allocated))?),
             }
         }
     }
@@ -136,14 +136,14 @@ impl Operations {
     ///
     /// # Errors
     /// [`OpError::InBatch`] with the first request that cannot be fulfilled.
-    pub async fn allocate_instances(
+    pub async fn allocate_instances_detailed(
         &self,
         caller: &Caller,
         requests: Vec<forge::InstanceAllocationRequest>,
-    ) -> Result<Vec<forge::Instance>, OpError> {
+    ) -> Result<Vec<forge::Instance>, DetailedError> {
         caller.require(Permission::ManageInstances)?;
         caller.leave_to_operators("instance_requests", true, "choosing hosts")?;
-        Ok(self.allocate_together(caller, requests, InstanceNames::Any).await?)
+        self.allocate_together(caller, requests, InstanceNames::Any).await
     }
 
     /// The same for hosts that the caller may not have chosen itself.
@@ -186,7 +186,7 @@ impl Operations {
 
     /// Returns the host that a request names. Only a caller who may read hosts can give a name in place of the id.
     fn named_host(&self, caller: &Caller, named: Option<&common::MachineId>) -> Result<MachineId, DetailedError> {
-        let parsed = machine_id("machine_id", named);
+        let parsed = parse_machine_id("machine_id", named);
         if parsed.is_err()
             && caller.role().has(Permission::Read)
             && let Some(name) = named
@@ -215,7 +215,7 @@ impl Operations {
         self.check_fulfilled(&config, None)?;
         let network = config.network.clone().ok_or_else(|| invalid_field("config.network", "is missing"))?;
         let metadata = check_metadata(request.metadata.unwrap_or_default())?;
-        let id = request.instance_id.as_ref().map(|id| instance_id("instance_id", Some(id))).transpose()?;
+        let id = request.instance_id.as_ref().map(|id| parse_instance_id("instance_id", Some(id))).transpose()?;
         let instance_type = request.instance_type_id.filter(|wanted| !wanted.is_empty());
         let instance_type = instance_type.map(|wanted| short_text("instance_type_id", &wanted)).transpose()?;
         let allow_unhealthy = request.allow_unhealthy_machine;
@@ -267,7 +267,8 @@ impl Operations {
         let interfaces = self.admitted_interfaces(&network, &vpcs, &tenant, &record, &[])?;
         check_uncontested(tx, &vpcs, &[]).await?;
         let wanted = Wanted { interfaces: &interfaces, present: &[], spared: &spared };
-        let interfaces = allocate_sparing(tx, site, &vpcs, id, wanted, now).await.map_err(OpError::from)?;
+        let interfaces = allocate_sparing(tx, site, &vpcs, id, wanted, now).await;
+        let interfaces = interfaces.map_err(|error| OpError::from(error).about("config.network.interfaces"))?;
 
         let mut instance = Instance {
             id,

@@ -15,8 +15,9 @@ use crate::ops::{
     bounds::instance_bytes,
     caller::{Caller, Permission, Role},
     context::Operations,
-    error::{OpError, invalid},
-    fields::instance_id,
+    detailed_error::{DetailedError, invalid_field},
+    error::OpError,
+    fields::parse_instance_id,
     networks::vpc::cached_vpc,
     paging::{Page, PageSize, time_and_id},
     tenant_name::{TenantFilter, TenantName},
@@ -38,14 +39,17 @@ pub(in crate::ops) async fn known_instance(tx: &mut Tx, caller: &Caller, id: Ins
 
 impl Operations {
     /// The instances that match a filter, oldest first.
-    pub async fn find_instance_ids(
+    pub async fn find_instance_ids_detailed(
         &self,
         caller: &Caller,
         filter: &forge::InstanceSearchFilter,
-    ) -> Result<Vec<InstanceId>, OpError> {
+    ) -> Result<Vec<InstanceId>, DetailedError> {
         caller.require(Permission::ReadInstances)?;
-        let vpc: Option<VpcId> =
-            filter.vpc_id.as_deref().map(|text| text.parse().map_err(|error| invalid("vpc_id", error))).transpose()?;
+        let vpc: Option<VpcId> = filter
+            .vpc_id
+            .as_deref()
+            .map(|text| text.parse().map_err(|error| invalid_field("vpc_id", error)))
+            .transpose()?;
         // This field is optional on the wire, so an empty name is given, and matches no instance.
         let tenants =
             filter.tenant_org_id.as_deref().map(TenantName::new).map_or(TenantFilter::All, TenantFilter::Only);
@@ -55,16 +59,16 @@ impl Operations {
     }
 
     /// A page of the instances that match a request, oldest first.
-    pub async fn list_instances(
+    pub async fn list_instances_detailed(
         &self,
         caller: &Caller,
         request: &site::ListInstancesRequest,
-    ) -> Result<site::ListInstancesResponse, OpError> {
+    ) -> Result<site::ListInstancesResponse, DetailedError> {
         caller.require(Permission::ReadInstances)?;
         let mut page = Page::new("instances", &request.page_token, PAGE.of(request.page_size));
         let after = page.after_or_plain(time_and_id::<InstanceId>)?;
         let cache = self.store.cached().await?;
-        let missing = || StoreError::missing("VPC", request.vpc.escape_default());
+        let missing = || OpError::from(StoreError::missing("VPC", request.vpc.escape_default())).about("vpc");
         let vpc = (!request.vpc.is_empty())
             .then(|| cached_vpc(&cache.networks(), caller, &request.vpc).map(|vpc| vpc.id).ok_or_else(missing));
         let vpc = vpc.transpose()?;
@@ -77,7 +81,7 @@ impl Operations {
         let state = request.state.to_lowercase();
         let is_of_nico = forge::TenantState::from_str_name(&state.to_uppercase()).is_some();
         if !state.is_empty() && !STATES.contains(&state.as_str()) && !is_of_nico {
-            return Err(invalid("state", "is not a state of instances, such as `ready`"));
+            return Err(invalid_field("state", "is not a state of instances, such as `ready`"));
         }
         let filter = forge::InstanceSearchFilter { label, ..forge::InstanceSearchFilter::default() };
         let mut found = positions(&rented_hosts(&cache, caller, &tenants), |instance| {
@@ -105,19 +109,22 @@ impl Operations {
         }
         let next_page_token = page.end(&mut found, |position| *position);
         let ids: Vec<_> = found.into_iter().map(|(_, id)| id.into()).collect();
-        Ok(site::ListInstancesResponse { instances: self.find_instances(caller, &ids).await?, next_page_token })
+        Ok(site::ListInstancesResponse {
+            instances: self.find_instances_detailed(caller, &ids).await?,
+            next_page_token,
+        })
     }
 
     /// Instances by id, each once, or one by its name. Unknown ids are omitted, and the instances that have just been released come last. A
     /// viewer gets them without their tenants' secrets.
-    pub async fn find_instances(
+    pub async fn find_instances_detailed(
         &self,
         caller: &Caller,
         ids: &[common::InstanceId],
-    ) -> Result<Vec<forge::Instance>, OpError> {
+    ) -> Result<Vec<forge::Instance>, DetailedError> {
         caller.require(Permission::ReadInstances)?;
         if ids.len() > MAX_INSTANCES as usize {
-            return Err(invalid("instance_ids", format_args!("more than {MAX_INSTANCES} ids")));
+            return Err(invalid_field("instance_ids", format_args!("more than {MAX_INSTANCES} ids")));
         }
         let cache = self.store.cached().await?;
         let is_seen =
@@ -126,7 +133,7 @@ impl Operations {
         let mut gone = Vec::new();
         let mut seen = HashSet::new();
         for (index, id) in ids.iter().enumerate() {
-            let id = match instance_id(&format!("instance_ids[{index}]"), Some(id)) {
+            let id = match parse_instance_id(&format!("instance_ids[{index}]"), Some(id)) {
                 Err(refusal) if ids.len() == 1 => named(&cache, caller, &id.value)?.ok_or(refusal)?,
                 id => id?,
             };

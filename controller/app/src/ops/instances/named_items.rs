@@ -15,7 +15,7 @@ use crate::{
         detailed_error::{DetailedError, invalid_field, name_taken},
         error::OpError,
         fields::check_name,
-        paging::{Page, page_token_error},
+        paging::Page,
         reason::Reason,
         tenant_name::{Owner, TenantName},
         tenants::accounts::stored_tenant,
@@ -218,7 +218,7 @@ impl Operations {
             (comes_last, item.tenant.clone(), item.name.clone())
         };
         let page = Page::new(kind, &request.page_token, request.page_size);
-        page.select_fitting(items, key, |item| item_bytes(item)).map_err(|_| page_token_error())
+        Ok(page.select_fitting(items, key, |item| item_bytes(item))?)
     }
 
     async fn items(&self, caller: &Caller, tenant: &str) -> Result<Vec<Arc<NamedItem>>, DetailedError> {

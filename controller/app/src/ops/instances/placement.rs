@@ -15,6 +15,7 @@ use crate::{
     ops::{
         caller::{Caller, Permission},
         context::Operations,
+        detailed_error::{DetailedError, field_error},
         error::OpError,
         infiniband::has_ports_for,
         reason::Reason,
@@ -39,11 +40,11 @@ struct SkippedHosts {
 impl Operations {
     /// Allocates the first host by name that fits the request and that a tenant can get. Hosts on which a rollout is
     /// being tried come later. For an image, hosts without a disk for usual images come last.
-    pub async fn allocate_any_host(
+    pub async fn allocate_any_host_detailed(
         &self,
         caller: &Caller,
         request: forge::InstanceAllocationRequest,
-    ) -> Result<forge::Instance, OpError> {
+    ) -> Result<forge::Instance, DetailedError> {
         caller.require(Permission::ManageInstances)?;
         caller.leave_to_operators("instance_id", request.instance_id.is_some(), "choosing an id")?;
         self.search_host(caller, request).await
@@ -54,7 +55,7 @@ impl Operations {
         &self,
         caller: &Caller,
         request: forge::InstanceAllocationRequest,
-    ) -> Result<forge::Instance, OpError> {
+    ) -> Result<forge::Instance, DetailedError> {
         caller.leave_to_operators(
             "allow_unhealthy_machine",
             request.allow_unhealthy_machine,
@@ -66,7 +67,11 @@ impl Operations {
         let site = self.store.cached().await?;
         let id = request.instance_id.as_ref().and_then(|id| id.value.parse().ok());
         if let Some(id) = id.filter(|id| site.host_of_instance(*id).is_some()) {
-            return Err(OpError::AlreadyExists(format!("instance_id: there is an instance {id} already")));
+            return Err(field_error(
+                OpError::AlreadyExists,
+                "instance_id",
+                format!("there is an instance {id} already"),
+            ));
         }
         let mut skipped = SkippedHosts::default();
         let mut refusals = 0;
@@ -100,28 +105,30 @@ impl Operations {
                     let Some(_claim) = self.claims.claim(id) else { continue };
                     let named = forge::InstanceAllocationRequest { machine_id: Some(id.into()), ..request.clone() };
                     let refusal = match self.allocate_chosen(caller, named).await {
-                        Err(OpError::HostTaken { .. }) => continue,
-                        Err(refusal @ (OpError::Unallocatable { .. } | OpError::FailedPrecondition(_))) => refusal,
+                        Ok(instance) => return Ok(instance),
+                        Err(refusal) => refusal,
+                    };
+                    let cause = match refusal.error() {
+                        OpError::HostTaken { .. } => continue,
+                        OpError::Unallocatable { reason, .. } => format!("the host cannot be allocated: {reason}"),
+                        OpError::FailedPrecondition(why) => why.clone(),
                         // The tenant may have room for a host of another type.
-                        Err(refusal) if refusal.is_because(Reason::QuotaExceeded) => {
+                        error if error.is_because(Reason::QuotaExceeded) => {
                             full.insert(host_type(&stored).to_owned(), refusal);
                             continue;
                         }
-                        done => return done,
+                        _ => return Err(refusal),
                     };
                     refusals += 1;
                     if refusals == MAX_REFUSALS {
-                        return Err(match refusal {
+                        return Err(match refusal.error() {
                             OpError::Unallocatable { reason, .. } if caller.tenant().is_some() => {
-                                OpError::FailedPrecondition(reason)
+                                OpError::FailedPrecondition(reason.clone()).into()
                             }
-                            refusal => refusal,
+                            _ => refusal,
                         });
                     }
-                    match refusal {
-                        OpError::Unallocatable { reason, .. } => format!("the host cannot be allocated: {reason}"),
-                        other => other.to_string(),
-                    }
+                    cause
                 }
             };
             skipped.states.insert(record.life.state.to_string());
@@ -132,7 +139,7 @@ impl Operations {
         }
         // States and numbers of hosts are the operators'.
         let skipped = if caller.role().is_for_tenants() { SkippedHosts::default() } else { skipped };
-        Err(OpError::FailedPrecondition(skipped.describe(&request)).because(Reason::NoCapacity))
+        Err(OpError::FailedPrecondition(skipped.describe(&request)).because(Reason::NoCapacity).into())
     }
 
     /// Returns each host once, by name. The free ones with an unproven fleet configuration come after the others, and
@@ -157,29 +164,33 @@ impl Operations {
     }
 
     /// Allocates all instances or none, and chooses a free host for each request that names none.
-    pub async fn allocate_any_hosts(
+    pub async fn allocate_any_hosts_detailed(
         &self,
         caller: &Caller,
         requests: Vec<forge::InstanceAllocationRequest>,
-    ) -> Result<Vec<forge::Instance>, OpError> {
+    ) -> Result<Vec<forge::Instance>, DetailedError> {
         caller.require(Permission::ManageInstances)?;
         if caller.tenant().is_some() || requests.len() > MAX_BATCH_SIZE || !requests.iter().any(takes_any_host) {
-            return self.allocate_instances(caller, requests).await;
+            return self.allocate_instances_detailed(caller, requests).await;
         }
         let _placing = self.placing.lock().await;
         let mut refused = BTreeSet::new();
         loop {
             let named = self.with_hosts(caller, &requests, &refused).await?;
             let hosts = Vec::from_iter(named.iter().map(|one| one.machine_id.clone().unwrap_or_default().id));
-            match self.allocate_instances(caller, named).await {
-                Err(OpError::InBatch { index, error })
-                    if matches!(*error, OpError::HostTaken { .. } | OpError::Unallocatable { .. })
-                        && requests.get(index).is_some_and(takes_any_host)
+            let refusal = match self.allocate_instances_detailed(caller, named).await {
+                Ok(instances) => return Ok(instances),
+                Err(refusal) => refusal,
+            };
+            match refusal.error() {
+                OpError::InBatch { index, error }
+                    if matches!(**error, OpError::HostTaken { .. } | OpError::Unallocatable { .. })
+                        && requests.get(*index).is_some_and(takes_any_host)
                         && refused.len() < MAX_REFUSALS =>
                 {
-                    refused.extend(hosts.get(index).cloned());
+                    refused.extend(hosts.get(*index).cloned());
                 }
-                done => return done,
+                _ => return Err(refusal),
             }
         }
     }

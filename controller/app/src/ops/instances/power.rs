@@ -15,9 +15,9 @@ use crate::{
     ops::{
         caller::{Caller, Permission},
         context::Operations,
-        detailed_error::DetailedError,
-        error::{OpError, invalid},
-        fields::{instance_id, machine_id},
+        detailed_error::{DetailedError, invalid_field},
+        error::OpError,
+        fields::{parse_instance_id, parse_machine_id},
         reason::Reason,
     },
     status::dpu_health::silent_dpus,
@@ -25,10 +25,14 @@ use crate::{
 
 impl Operations {
     /// Stores the request, which the rules carry out. Consent to updates counts only for those that are pending now.
-    pub async fn restart_instance(&self, caller: &Caller, request: forge::InstancePowerRequest) -> Result<(), OpError> {
+    pub async fn restart_instance_detailed(
+        &self,
+        caller: &Caller,
+        request: forge::InstancePowerRequest,
+    ) -> Result<(), DetailedError> {
         caller.require(Permission::ManageInstances)?;
         if request.operation != forge::instance_power_request::Operation::PowerReset as i32 {
-            return Err(invalid("operation", "must be POWER_RESET"));
+            return Err(invalid_field("operation", "must be POWER_RESET"));
         }
         let now = Timestamp::now();
         let mut tx = self.begin(caller).await?;
@@ -41,7 +45,7 @@ impl Operations {
         if request.boot_with_custom_ipxe {
             if instance.config.os.as_ref().is_none_or(|os| os.variant.is_none()) {
                 let why = format!("{subject} has neither an image nor an iPXE script to install");
-                return Err(OpError::FailedPrecondition(why));
+                return Err(OpError::FailedPrecondition(why).about("boot_with_custom_ipxe"));
             }
             tx.put_request(&instance.host, &self.reinstallation(&record, asked(RequestKind::CustomIpxe))?).await?;
             causes.push("reinstallation requested");
@@ -68,7 +72,7 @@ impl Operations {
         let cause = causes.join(", ");
         tx.note_instance(&instance, &cause, &caller.to_string(), now).await?;
         tx.describe_for(&instance.tenant, format!("instance {}: {cause}", instance.id_and_name()));
-        tx.commit().await
+        Ok(tx.commit().await?)
     }
 
     /// Refuses a restart or a reinstallation that the host cannot begin now. `subject` names the instance in refusals.
@@ -145,15 +149,15 @@ async fn named_instance(
     tx: &mut Tx,
     caller: &Caller,
     request: &forge::InstancePowerRequest,
-) -> Result<Instance, OpError> {
-    let host = request.machine_id.as_ref().map(|host| machine_id("machine_id", Some(host))).transpose()?;
+) -> Result<Instance, DetailedError> {
+    let host = request.machine_id.as_ref().map(|host| parse_machine_id("machine_id", Some(host))).transpose()?;
     if let (None, Some(host)) = (&request.instance_id, &host) {
         let found = tx.instance_on(host).await?.filter(|instance| caller.sees(&instance.tenant));
-        return found.ok_or_else(|| OpError::NotFound(format!("there is no instance on {host}")));
+        return found.ok_or_else(|| OpError::NotFound(format!("there is no instance on {host}")).about("machine_id"));
     }
-    let instance = known_instance(tx, caller, instance_id("instance_id", request.instance_id.as_ref())?).await?;
+    let instance = known_instance(tx, caller, parse_instance_id("instance_id", request.instance_id.as_ref())?).await?;
     if host.is_some_and(|host| host != instance.host) {
-        return Err(invalid("machine_id", format_args!("is not the host of instance {}", instance.id)));
+        return Err(invalid_field("machine_id", format_args!("is not the host of instance {}", instance.id)));
     }
     Ok(instance)
 }

@@ -33,25 +33,26 @@ use crate::{
     ops::{
         caller::{Caller, Permission},
         context::Operations,
+        detailed_error::{DetailedError, invalid_field},
         disk_share::check_disk_share,
-        error::{OpError, invalid},
-        fields::{check_description, instance_id},
+        error::OpError,
+        fields::{check_description, parse_instance_id},
     },
 };
 
 impl Operations {
     /// Records that the tenant releases the instance. It keeps its addresses until every DPU of the host has confirmed
     /// the admin network. An issue that comes with it can withhold the host until an operator removes its report.
-    pub async fn release_instance(
+    pub async fn release_instance_detailed(
         &self,
         caller: &Caller,
         request: forge::InstanceReleaseRequest,
-    ) -> Result<(), OpError> {
+    ) -> Result<(), DetailedError> {
         caller.require(Permission::ManageInstances)?;
-        let id = instance_id("id", request.id.as_ref())?;
+        let id = parse_instance_id("id", request.id.as_ref())?;
         if request.is_repair_tenant() {
             let error = "a release does not end a repair here: leave it out, and remove the repair's health report";
-            return Err(invalid("is_repair_tenant", error));
+            return Err(invalid_field("is_repair_tenant", error));
         }
         if let Some(issue) = &request.issue {
             check_description("issue.summary", &issue.summary)?;
@@ -85,7 +86,7 @@ impl Operations {
             tx.put_health_report(&instance.host, &report).await?;
         }
         tx.describe_for(&instance.tenant, format!("released instance {}", instance.id_and_name()));
-        tx.commit_if_changed().await
+        Ok(tx.commit_if_changed().await?)
     }
 
     /// Refuses the release of a protected instance, or of one whose host has an alert that prevents it.

@@ -16,8 +16,8 @@ use super::{
 use crate::ops::{
     caller::{Caller, Permission},
     context::Operations,
-    detailed_error::{DetailedError, field_error},
-    error::{OpError, invalid},
+    detailed_error::{DetailedError, field_error, invalid_field},
+    error::OpError,
     fields::required_text,
     reason::Reason,
     tenant_name::{ScopedName, TenantFilter, TenantName},
@@ -27,41 +27,41 @@ use crate::ops::{
 impl Operations {
     /// Allocates the host that a request names, or any. With a `key`, a repeat returns the instance for as long as that
     /// exists: its id is derived from tenant and key, so nothing else has to be stored.
-    pub async fn allocate_once(
+    pub async fn allocate_once_detailed(
         &self,
         caller: &Caller,
         key: Option<&str>,
         mut request: forge::InstanceAllocationRequest,
-    ) -> Result<forge::Instance, OpError> {
+    ) -> Result<forge::Instance, DetailedError> {
         caller.require(Permission::ManageInstances)?;
         // A request with an id of its own cannot be carried out twice anyway.
         let key = if request.instance_id.is_none() { key } else { None };
         let Some(key) = key else {
             if takes_any_host(&request) {
-                return Box::pin(self.allocate_any_host(caller, request)).await;
+                return Box::pin(self.allocate_any_host_detailed(caller, request)).await;
             }
-            return self.allocate_instance(caller, request).await;
+            return self.allocate_instance_detailed(caller, request).await;
         };
         let key = required_text("Idempotency-Key", key)?;
         let ids = [derived_id(&serde_json::json!([tenant_of(caller, &request), key]))];
         request.instance_id = ids.first().cloned();
         // A repeat that comes while the first is under way waits for it.
         let _placing = self.placing.lock().await;
-        match self.find_instances(caller, &ids).await?.pop() {
+        match self.find_instances_detailed(caller, &ids).await?.pop() {
             Some(earlier) if self.is_repeat(&request, &earlier).await? => Ok(earlier),
-            Some(_) => Err(invalid("Idempotency-Key", "was used for another instance")),
+            Some(_) => Err(invalid_field("Idempotency-Key", "was used for another instance")),
             None if takes_any_host(&request) => Box::pin(self.search_host(caller, request)).await,
-            None => self.allocate_instance(caller, request).await,
+            None => self.allocate_instance_detailed(caller, request).await,
         }
     }
 
     /// Allocates a batch. With the caller's key, a repeat returns the same instances.
-    pub async fn allocate_batch_once(
+    pub async fn allocate_batch_once_detailed(
         &self,
         caller: &Caller,
         mut requests: Vec<forge::InstanceAllocationRequest>,
-    ) -> Result<Vec<forge::Instance>, OpError> {
-        let Some(key) = caller.request_key() else { return self.allocate_any_hosts(caller, requests).await };
+    ) -> Result<Vec<forge::Instance>, DetailedError> {
+        let Some(key) = caller.request_key() else { return self.allocate_any_hosts_detailed(caller, requests).await };
         let key = required_text("Idempotency-Key", key)?;
         let tenant = requests.first().map(|first| tenant_of(caller, first).to_owned());
         let id_at = |index: usize| derived_id(&serde_json::json!([tenant, key, index]));
@@ -69,16 +69,16 @@ impl Operations {
         for (index, request) in requests.iter_mut().enumerate() {
             ids.push(request.instance_id.get_or_insert_with(|| id_at(index)).clone());
         }
-        let earlier = self.find_instances(caller, &ids).await?;
+        let earlier = self.find_instances_detailed(caller, &ids).await?;
         if earlier.is_empty() {
-            return Box::pin(self.allocate_any_hosts(caller, requests)).await;
+            return Box::pin(self.allocate_any_hosts_detailed(caller, requests)).await;
         }
-        let was_longer = !self.find_instances(caller, &[id_at(ids.len())]).await?.is_empty();
+        let was_longer = !self.find_instances_detailed(caller, &[id_at(ids.len())]).await?.is_empty();
         let mut is_repeat = earlier.len() == requests.len() && !was_longer;
         for (request, instance) in requests.iter().zip(&earlier) {
             is_repeat &= self.is_repeat(request, instance).await?;
         }
-        if is_repeat { Ok(earlier) } else { Err(invalid("Idempotency-Key", "was used for other instances")) }
+        if is_repeat { Ok(earlier) } else { Err(invalid_field("Idempotency-Key", "was used for other instances")) }
     }
 
     /// Returns true if a request asks for the instance that its key has created. Of an instance that has been changed or is

@@ -43,7 +43,7 @@ use crate::{
         context::Operations,
         detailed_error::{DetailedError, invalid_field},
         error::OpError,
-        fields::{check_metadata, instance_id, optional_version},
+        fields::{check_metadata, parse_instance_id, parse_version},
         networks::limits::check_size,
         reason::Reason,
         restore::holdings::check_uncontested,
@@ -78,8 +78,8 @@ impl Operations {
         request: forge::InstanceConfigUpdateRequest,
     ) -> Result<forge::Instance, DetailedError> {
         caller.require(Permission::ManageInstances)?;
-        let id = instance_id("instance_id", request.instance_id.as_ref())?;
-        let wanted_version = optional_version("if_version_match", request.if_version_match.as_deref())?;
+        let id = parse_instance_id("instance_id", request.instance_id.as_ref())?;
+        let wanted_version = parse_version("if_version_match", request.if_version_match.as_deref())?;
         let mut config = request.config.ok_or_else(|| invalid_field("config", "is missing"))?;
         if let Some(own) = caller.tenant() {
             let site = self.store.cached().await?;
@@ -104,7 +104,7 @@ impl Operations {
             && (is_changed || normalized.is_err())
         {
             let why = format!("instance {id} is at config version {}, not {wanted}", before.config_version);
-            return Err(OpError::FailedPrecondition(why).because(Reason::StaleVersion).into());
+            return Err(OpError::FailedPrecondition(why).because(Reason::StaleVersion).about("if_version_match"));
         }
         normalized?;
         if metadata.name != before.metadata.name {
@@ -156,7 +156,8 @@ impl Operations {
         let wanted = self.admitted_interfaces(network, vpcs, &TenantName::new(&instance.tenant), &record, &present)?;
         check_uncontested(tx, vpcs, &present).await?;
         let wanted = Wanted { interfaces: &wanted, present: &present, spared: &[] };
-        let interfaces = allocate_sparing(tx, site, vpcs, instance.id, wanted, now).await.map_err(OpError::from)?;
+        let interfaces = allocate_sparing(tx, site, vpcs, instance.id, wanted, now).await;
+        let interfaces = interfaces.map_err(|error| OpError::from(error).about("config.network.interfaces"))?;
         if interfaces == instance.target_interfaces() {
             return Ok(NetworkChange::LeftToRules);
         }

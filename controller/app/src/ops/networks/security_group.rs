@@ -88,8 +88,9 @@ impl Operations {
                 }
             }
         }
-        let group =
-            put_security_group(&mut tx, group, now).await.map_err(|error| OpError::from(error).for_new_name())?;
+        let group = put_security_group(&mut tx, group, now)
+            .await
+            .map_err(|error| OpError::from(error).for_new_name().about("name"))?;
         self.check_group_change(&mut tx, &group.name, precount.as_ref()).await?;
         tx.describe_for(&group.tenant, format!("set security group {} (V{})", group.name, group.version.number()));
         tx.commit_if_changed().await?;
@@ -135,7 +136,12 @@ impl Operations {
     }
 
     /// Attaches a group to a VPC, or detaches the one that it has.
-    pub async fn attach_security_group(&self, caller: &Caller, vpc: &str, group: Option<&str>) -> Result<(), OpError> {
+    pub async fn attach_security_group_detailed(
+        &self,
+        caller: &Caller,
+        vpc: &str,
+        group: Option<&str>,
+    ) -> Result<(), DetailedError> {
         caller.require(Permission::ManageBelongings)?;
         let mut tx = self.begin(caller).await?;
         let vpc = &known_vpc(&mut tx, caller, vpc).await?;
@@ -145,7 +151,8 @@ impl Operations {
         };
         let group = stored.as_ref().map(|stored| stored.name.as_str()).or(group);
 
-        attach_security_group(&mut tx, vpc, group, Timestamp::now()).await?;
+        let attached = attach_security_group(&mut tx, vpc, group, Timestamp::now()).await;
+        attached.map_err(|error| OpError::from(error).about("group"))?;
         self.check_change_of(&mut tx, "group", &[vpc.id]).await?;
         tx.describe_for(
             &vpc.tenant,
@@ -154,7 +161,7 @@ impl Operations {
                 None => format!("detached the security group of VPC {}", vpc.name),
             },
         );
-        tx.commit_if_changed().await
+        Ok(tx.commit_if_changed().await?)
     }
 }
 

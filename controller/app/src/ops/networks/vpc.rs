@@ -16,8 +16,8 @@ use crate::{
     ops::{
         caller::{Caller, Permission},
         context::Operations,
-        detailed_error::name_taken,
-        error::{OpError, invalid},
+        detailed_error::{DetailedError, field_error, invalid_field, name_taken},
+        error::OpError,
         fields::{check_name, required_tenant},
         in_use::refusal_by_users,
         keyed_id::KeyedId,
@@ -75,7 +75,11 @@ impl Operations {
     }
 
     /// Creates a VPC with its prefixes.
-    pub async fn create_vpc(&self, caller: &Caller, request: &site::CreateVpcRequest) -> Result<Vpc, OpError> {
+    pub async fn create_vpc_detailed(
+        &self,
+        caller: &Caller,
+        request: &site::CreateVpcRequest,
+    ) -> Result<Vpc, DetailedError> {
         caller.require(Permission::ManageBelongings)?;
         let site = &*self.active_network()?;
         check_network_name(&request.name)?;
@@ -88,13 +92,13 @@ impl Operations {
         )?;
         caller.leave_to_operators("no_source_check", request.no_source_check, "turning the source check off")?;
         if request.prefixes.len() > MAX_PREFIXES {
-            return Err(invalid("prefixes", format!("must be 1 to {MAX_PREFIXES}")));
+            return Err(invalid_field("prefixes", format!("must be 1 to {MAX_PREFIXES}")));
         }
         let mut prefixes = parse_prefixes("prefixes", &request.prefixes)?;
         let dns = parse_dns(&request.nameservers, &request.domain)?;
         let virtualization: Virtualization = match request.virtualization.as_str() {
             "" => site.virtualization,
-            text => text.parse().map_err(|error| invalid("virtualization", error))?,
+            text => text.parse().map_err(|error| invalid_field("virtualization", error))?,
         };
         // The writer is not taken for a tenant that is at its limit, unless the request may be a repeat.
         let cached = self.store.cached().await?;
@@ -118,8 +122,10 @@ impl Operations {
             let is_usable = |prefix| of_site.leaves_free(prefix, &holder);
             let found = free_prefix(&mut tx, site, virtualization, &blocks, is_usable).await?;
             prefixes.push(found.ok_or_else(|| match blocks.iter().any(|block| block.addr().is_ipv4()) {
-                true => OpError::Exhausted("prefixes: the tenant's blocks have no free /24: give a prefix".to_owned()),
-                false => invalid(
+                true => {
+                    field_error(OpError::Exhausted, "prefixes", "the tenant's blocks have no free /24: give a prefix")
+                }
+                false => invalid_field(
                     "prefixes",
                     format!("must be 1 to {MAX_PREFIXES}, as the tenant has no IPv4 block (sitectl: --prefix)"),
                 ),
@@ -128,15 +134,18 @@ impl Operations {
         check_blocks(&mut tx, caller, tenant, &holder, &prefixes).await?;
         let planned =
             plan_vpc(&mut tx, site, &name, tenant.as_str(), virtualization, &prefixes, Timestamp::now()).await;
-        let mut vpc = planned.map_err(|error| told(caller, error))?;
+        let mut vpc = planned.map_err(|error| told_of_prefixes(caller, error))?;
         if let Some(keyed_id) = keyed_id {
             vpc.id = keyed_id.typed()?;
         }
-        tx.add_vpc(&vpc).await.map_err(|error| OpError::from(error).for_new_name())?;
+        tx.add_vpc(&vpc).await.map_err(|error| OpError::from(error).for_new_name().about("name"))?;
         if !request.routing_profile.is_empty() {
             vpc.routing_profile = Some(request.routing_profile.clone());
             if site.profile_of(&vpc).is_none() {
-                return Err(invalid("routing_profile", "needs a routed VPC, and a name in `fnn.routing_profiles`"));
+                return Err(invalid_field(
+                    "routing_profile",
+                    "needs a routed VPC, and a name in `fnn.routing_profiles`",
+                ));
             }
             tx.set_routing_profile(vpc.id, &request.routing_profile).await?;
         } else if virtualization == Virtualization::Fnn
@@ -146,7 +155,8 @@ impl Operations {
             if site.profile_of(&vpc).is_none() {
                 return Err(OpError::FailedPrecondition(format!(
                     "the site no longer has the tenant's routing profile `{profile}`: an operator has to choose another"
-                )));
+                ))
+                .into());
             }
             tx.set_routing_profile(vpc.id, profile).await?;
         }
@@ -158,30 +168,35 @@ impl Operations {
             vpc.source_check = false;
         }
         self.check_fits_rollout(caller, &vpc)?;
-        of_site.check_free(&prefixes, &holder).map_err(|error| caller.tenant().map_or(error, |_| prefix_in_use()))?;
+        of_site.check_free(&prefixes, &holder).map_err(|error| told_of_claim(caller, error))?;
         tx.describe_for(&vpc.tenant, format!("created VPC {}", vpc.name));
         tx.commit().await?;
         Ok(Vpc { name: request.name.clone(), ..vpc })
     }
 
     /// Begins or ends the peering of two VPCs.
-    pub async fn peer_vpcs(&self, caller: &Caller, request: &site::PeerVpcsRequest) -> Result<(), OpError> {
+    pub async fn peer_vpcs_detailed(
+        &self,
+        caller: &Caller,
+        request: &site::PeerVpcsRequest,
+    ) -> Result<(), DetailedError> {
         caller.require(Permission::ManageBelongings)?;
         let mut tx = self.begin(caller).await?;
         let one = &known_vpc(&mut tx, caller, &request.vpc).await?;
-        let other = &named_peer(&mut tx, caller, one, request).await?;
+        let other = &named_peer(&mut tx, caller, one, request).await.map_err(|error| error.about("peer"))?;
         // A tenant can repeat its request. Operators' scripts rely on the refusal.
         let is_peered = one.peers.contains(&other.id);
         if caller.tenant().is_some() && is_peered != request.end {
-            return tx.confirm().await;
+            return Ok(tx.confirm().await?);
         }
-        peer_vpcs(&mut tx, one, other, !request.end, Timestamp::now()).await?;
+        let peered = peer_vpcs(&mut tx, one, other, !request.end, Timestamp::now()).await;
+        peered.map_err(|error| OpError::from(error).about("peer"))?;
         // What separates tenants is never refused.
         if !request.end {
             self.check_change_of(&mut tx, "peer", &[one.id, other.id]).await?;
         }
         describe_peering(&mut tx, caller, one, other, request.end);
-        tx.commit().await
+        Ok(tx.commit().await?)
     }
 
     /// Sets whether DPUs drop packets of a VPC's instances that have a foreign source address.
@@ -213,11 +228,11 @@ impl Operations {
     }
 
     /// Adds a segment to a VPC.
-    pub async fn create_segment(
+    pub async fn create_segment_detailed(
         &self,
         caller: &Caller,
         request: &site::CreateSegmentRequest,
-    ) -> Result<VpcPrefix, OpError> {
+    ) -> Result<VpcPrefix, DetailedError> {
         caller.require(Permission::ManageBelongings)?;
         let (site, name) = (&*self.active_network()?, &request.name);
         check_network_name(name)?;
@@ -225,13 +240,16 @@ impl Operations {
         let nets = match prefixes[..] {
             [only] => (only, None),
             [v4 @ IpNet::V4(_), v6 @ IpNet::V6(_)] | [v6 @ IpNet::V6(_), v4 @ IpNet::V4(_)] => (v4, Some(v6)),
-            _ => return Err(invalid("prefixes", "must be an IPv4 prefix, an IPv6 prefix, or one of each")),
+            _ => return Err(invalid_field("prefixes", "must be an IPv4 prefix, an IPv6 prefix, or one of each")),
         };
         let (mut tx, cache) = self.begin_counting(caller).await?;
         let vpc = known_vpc(&mut tx, caller, &request.vpc).await?;
         check_may_grow(&mut tx, &cache, caller, &vpc, &prefixes, 1).await?;
         let created = create_segment(&mut tx, site, &vpc, name, nets, Timestamp::now()).await;
-        let segment = created.map_err(|error| told(caller, error).for_new_name())?;
+        let segment = created.map_err(|error| match error {
+            VpcError::Store(StoreError::Taken { .. }) => told(caller, error).for_new_name().about("name"),
+            error => told_of_prefixes(caller, error),
+        })?;
         self.check_added(&mut tx, &cache, caller, &vpc, vec![segment.clone()]).await?;
         tx.describe_for(&vpc.tenant, format!("added segment {name} to VPC {}", vpc.name));
         tx.commit().await?;
@@ -246,17 +264,17 @@ impl Operations {
         caller: &Caller,
         vpc: &Vpc,
         added: Vec<VpcPrefix>,
-    ) -> Result<(), OpError> {
+    ) -> Result<(), DetailedError> {
         let nets: Vec<IpNet> = added.iter().flat_map(VpcPrefix::nets).collect();
         self.check_fits_rollout(caller, &Vpc { prefixes: added, ..vpc.clone() })?;
-        if let Err(error) = self.own_claims(tx, cache).await?.check_free(&nets, &vpc.holder()) {
-            return Err(if caller.tenant().is_some() { prefix_in_use() } else { error });
-        }
+        let of_site = self.own_claims(tx, cache).await?;
+        of_site.check_free(&nets, &vpc.holder()).map_err(|error| told_of_claim(caller, error))?;
         let checked = self.check_change_of(tx, "prefixes", &[vpc.peers.as_slice(), &[vpc.id]].concat()).await;
-        match checked.map_err(OpError::from) {
+        match checked {
             // The instance that it names may be another tenant's, in a peer.
-            Err(OpError::FailedPrecondition(_)) if caller.tenant().is_some() => {
-                Err(OpError::FailedPrecondition("a server in the VPC or a peer would have too many rules".to_owned()))
+            Err(refusal) if matches!(refusal.error(), OpError::FailedPrecondition(_)) && caller.tenant().is_some() => {
+                let why = "a server in the VPC or a peer would have too many rules";
+                Err(OpError::FailedPrecondition(why.to_owned()).about("prefixes"))
             }
             other => other,
         }
@@ -304,42 +322,47 @@ pub(super) async fn check_may_grow(
     vpc: &Vpc,
     prefixes: &[IpNet],
     more: usize,
-) -> Result<(), OpError> {
+) -> Result<(), DetailedError> {
     if vpc.prefixes.len() + more > MAX_PREFIXES {
-        return Err(invalid(
+        return Err(invalid_field(
             "vpc",
             format!("has {} prefixes and segments already, of at most {MAX_PREFIXES}", vpc.prefixes.len()),
         ));
     }
     check_prefixes_of_tenant(cache, caller, &vpc.tenant, more)?;
-    Ok(check_blocks(tx, caller, &TenantName::new(&vpc.tenant), &vpc.holder(), prefixes).await?)
+    check_blocks(tx, caller, &TenantName::new(&vpc.tenant), &vpc.holder(), prefixes).await
 }
 
-pub(super) fn parse_dns(nameservers: &[String], domain: &str) -> Result<VpcDns, OpError> {
+pub(super) fn parse_dns(nameservers: &[String], domain: &str) -> Result<VpcDns, DetailedError> {
     let mut dns = VpcDns::default();
-    dns.nameservers = parse_nameservers(nameservers).map_err(|why| invalid("nameservers", why))?;
-    dns.domain = parse_domain(domain).map_err(|why| invalid("domain", why))?;
+    dns.nameservers = parse_nameservers(nameservers).map_err(|why| invalid_field("nameservers", why))?;
+    dns.domain = parse_domain(domain).map_err(|why| invalid_field("domain", why))?;
     Ok(dns)
 }
 
 /// VPCs and segments are found by id or name, so a name must not be readable as an id.
-fn check_network_name(name: &str) -> Result<(), OpError> {
+fn check_network_name(name: &str) -> Result<(), DetailedError> {
     check_name("name", name)?;
     let is_id = name.parse::<VpcId>().is_ok_and(|id| id.to_string() == name);
-    if is_id { Err(invalid("name", "has the form of an id, which would stand for another network")) } else { Ok(()) }
+    if is_id {
+        Err(invalid_field("name", "has the form of an id, which would stand for another network"))
+    } else {
+        Ok(())
+    }
 }
 
-pub(super) fn parse_prefixes(field: &str, texts: &[String]) -> Result<Vec<IpNet>, OpError> {
-    let prefix = |text: &String| types::Prefix::with_host_bits(text).map_err(|error| invalid(field, error.about(text)));
+pub(super) fn parse_prefixes(field: &str, texts: &[String]) -> Result<Vec<IpNet>, DetailedError> {
+    let prefix =
+        |text: &String| types::Prefix::with_host_bits(text).map_err(|error| invalid_field(field, error.about(text)));
     texts.iter().map(prefix).collect()
 }
 
 /// A refusal without the names of other tenants' VPCs, hosts and DPUs, if the caller is bound to a tenant.
-pub(super) fn told(caller: &Caller, error: VpcError) -> OpError {
+fn told(caller: &Caller, error: VpcError) -> OpError {
     let busy = |why: &str| OpError::FailedPrecondition(format!("the VPC {why}"));
     match error {
         _ if caller.tenant().is_none() => error.into(),
-        VpcError::Overlap { .. } => prefix_in_use(),
+        VpcError::Overlap { .. } => prefix_in_use().into(),
         VpcError::SegmentInUse { address, .. } => {
             busy(&format!("still has a server at {address}")).because(Reason::InUse)
         }
@@ -349,8 +372,23 @@ pub(super) fn told(caller: &Caller, error: VpcError) -> OpError {
     }
 }
 
-fn prefix_in_use() -> OpError {
-    OpError::AlreadyExists("prefixes: one of them is in use".to_owned())
+/// Works like [`told`] for the refusal of new prefixes, and names their field if they are the cause.
+pub(super) fn told_of_prefixes(caller: &Caller, error: VpcError) -> DetailedError {
+    match error {
+        VpcError::Overlap { .. } if caller.tenant().is_some() => prefix_in_use(),
+        VpcError::Overlap { .. } | VpcError::Prefix { .. } => told(caller, error).about("prefixes"),
+        VpcError::NotRouted(_) => told(caller, error).about("virtualization"),
+        error => told(caller, error).into(),
+    }
+}
+
+/// A tenant is not told what the site uses a prefix for.
+fn told_of_claim(caller: &Caller, error: OpError) -> DetailedError {
+    if caller.tenant().is_some() { prefix_in_use() } else { error.about("prefixes") }
+}
+
+fn prefix_in_use() -> DetailedError {
+    field_error(OpError::AlreadyExists, "prefixes", "one of them is in use")
 }
 
 /// Says why a VPC cannot be deleted, and by its reason whether waiting helps.
@@ -415,7 +453,7 @@ async fn check_name_or_repeat(
     tenant: &TenantName,
     name: &str,
     keyed_id: Option<KeyedId>,
-) -> Result<Option<Vpc>, OpError> {
+) -> Result<Option<Vpc>, DetailedError> {
     let namesake = namesake(tx, tenant, name).await?;
     if let Some(keyed_id) = keyed_id {
         let networks = cache.networks();
@@ -429,7 +467,7 @@ async fn check_name_or_repeat(
     }
     match namesake {
         // The store refuses an operator's equal name itself.
-        Some(vpc) if caller.tenant().is_some() || vpc.name != name => Err(name_taken("a VPC", &vpc.name).into()),
+        Some(vpc) if caller.tenant().is_some() || vpc.name != name => Err(name_taken("a VPC", &vpc.name)),
         _ => Ok(None),
     }
 }

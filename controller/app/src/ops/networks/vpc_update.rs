@@ -4,23 +4,28 @@ use fleet::{HostRecord, Used, Vpc, VpcDns, VpcId, VpcPrefix, network::dns_vpc};
 use proto::site;
 use types::Timestamp;
 
-use super::vpc::{MAX_PREFIXES, check_may_grow, known_vpc, parse_dns, parse_prefixes, told};
+use super::vpc::{MAX_PREFIXES, check_may_grow, known_vpc, parse_dns, parse_prefixes, told_of_prefixes};
 use crate::{
     network::{add_prefixes, set_dns},
     ops::{
         caller::{Caller, Permission},
         context::Operations,
-        error::{OpError, invalid},
+        detailed_error::{DetailedError, invalid_field},
+        error::OpError,
     },
 };
 
 impl Operations {
     /// Changes what a request names of a VPC, or nothing if a part is refused. Returns the VPC's id.
-    pub async fn update_vpc(&self, caller: &Caller, request: &site::UpdateVpcRequest) -> Result<VpcId, OpError> {
+    pub async fn update_vpc_detailed(
+        &self,
+        caller: &Caller,
+        request: &site::UpdateVpcRequest,
+    ) -> Result<VpcId, DetailedError> {
         caller.require(Permission::ManageBelongings)?;
         let asked = parse_dns(&request.nameservers, request.domain())?;
         if request.add_prefixes.len() > MAX_PREFIXES {
-            return Err(invalid("add_prefixes", format!("more than {MAX_PREFIXES}")));
+            return Err(invalid_field("add_prefixes", format!("more than {MAX_PREFIXES}")));
         }
         let mut prefixes = parse_prefixes("add_prefixes", &request.add_prefixes)?;
         let site = &*self.active_network()?;
@@ -32,7 +37,7 @@ impl Operations {
         if !prefixes.is_empty() {
             check_may_grow(&mut tx, &cache, caller, &vpc, &prefixes, prefixes.len()).await?;
             let added = add_prefixes(&mut tx, site, &vpc, &prefixes, Timestamp::now()).await;
-            let added = added.map_err(|error| told(caller, error))?;
+            let added = added.map_err(|error| told_of_prefixes(caller, error))?;
             self.check_added(&mut tx, &cache, caller, &vpc, added).await?;
             changes.extend(prefixes.iter().map(|prefix| format!("added {prefix}")));
         }

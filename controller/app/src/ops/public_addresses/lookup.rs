@@ -11,7 +11,7 @@ use crate::ops::{
     context::Operations,
     detailed_error::DetailedError,
     error::OpError,
-    paging::{Page, PageSize, page_token_error},
+    paging::{Page, PageSize},
     servers::find::find_server,
     tenant_name::TenantFilter,
     tenants::accounts::check_tenant_exists,
@@ -47,7 +47,7 @@ impl Operations {
         }
         let page = Page::new("public addresses", &request.page_token, PAGE_SIZE.of(request.page_size));
         let key = |public: &Arc<PublicAddress>| (public.tenant.clone(), public.name.clone());
-        let (page, next_page_token) = page.select(addresses, key).map_err(|_| page_token_error())?;
+        let (page, next_page_token) = page.select(addresses, key)?;
         let viewer = Viewer::new(self, &cache, caller);
         let mut public_addresses = Vec::new();
         for public in page {

@@ -94,7 +94,7 @@ impl Operations {
         let cache = self.store.cached().await?;
         let id = find_server(&cache, caller, &TenantFilter::from_request(&request.tenant), &request.server)?.id;
         let release = forge::InstanceReleaseRequest { id: Some(id.into()), ..Default::default() };
-        Ok(self.release_instance(caller, release).await?)
+        self.release_instance_detailed(caller, release).await
     }
 
     /// Requests the release of a server, and reports a fault of its host's hardware.
@@ -113,7 +113,7 @@ impl Operations {
             details: request.details.clone(),
         };
         let release = forge::InstanceReleaseRequest { id: Some(id.into()), issue: Some(issue), ..Default::default() };
-        Ok(self.release_instance(caller, release).await?)
+        self.release_instance_detailed(caller, release).await
     }
 }
 

@@ -33,7 +33,7 @@ use crate::ops::{
     detailed_error::{DetailedError, field_error, invalid_field},
     error::OpError,
     instances::{actual_status::STATES, named_items::unknown},
-    paging::{Page, PageSize, page_token_error},
+    paging::{Page, PageSize},
     tenant_name::{TenantFilter, TenantName},
     tenants::{accounts::check_tenant_exists, capacity::rented_hosts},
 };
@@ -83,7 +83,7 @@ impl Operations {
     async fn server_page(&self, caller: &Caller, request: &ListServersRequest) -> Result<Servers, DetailedError> {
         let cache = self.store.cached().await?;
         let mut page = Page::new("servers", &request.page_token, PAGE.of(request.page_size));
-        let after: Option<SortKey> = page.after().map_err(|_| page_token_error())?;
+        let after: Option<SortKey> = page.after()?;
         let hosts = rented_hosts(&cache, caller, &TenantFilter::from_request(&request.tenant));
 
         let mut instances: Vec<&Instance> = hosts.iter().filter_map(|record| record.instance.as_ref()).collect();

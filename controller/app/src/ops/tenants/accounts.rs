@@ -19,7 +19,7 @@ use crate::ops::{
     detailed_error::{DetailedError, field_error, invalid_field},
     error::OpError,
     fields::{check_name, check_version_of_change, required_text},
-    paging::{Page, page_token_error},
+    paging::Page,
     reason::Reason,
     tenant_name::{ScopedName, TenantName},
 };
@@ -140,7 +140,7 @@ impl Operations {
         let site = self.store.cached().await?;
         let all = caller.tenant().map_or_else(|| site.tenants.all(), |own| site.tenants.get(own));
         let page = Page::new("tenants", &request.page_token, request.page_size);
-        let (page, next_page_token) = page.select(all, |tenant| tenant.name.clone()).map_err(|_| page_token_error())?;
+        let (page, next_page_token) = page.select(all, |tenant| tenant.name.clone())?;
         let mut tenants = Vec::new();
         for tenant in page {
             tokio::task::consume_budget().await;

@@ -14,6 +14,7 @@ use super::{accounts::stored_tenant, token_lineage};
 use crate::ops::{
     caller::{Caller, Permission, WorkScope},
     context::Operations,
+    detailed_error::{DetailedError, field_error, invalid_field},
     error::{OpError, invalid},
     reason::Reason,
 };
@@ -32,11 +33,11 @@ const MAX_ACTIONS: usize = 100;
 
 impl Operations {
     /// Creates a token, and returns it with its secret. One that is created with a token is revoked with that one.
-    pub async fn create_api_token(
+    pub async fn create_api_token_detailed(
         &self,
         caller: &Caller,
         request: site::CreateApiTokenRequest,
-    ) -> Result<(ApiToken, TokenSecret), OpError> {
+    ) -> Result<(ApiToken, TokenSecret), DetailedError> {
         self.require_for_tokens(caller, Permission::Operate)?;
         let secret = TokenSecret::random();
         let token = self.requested_token(caller, request, &secret)?;
@@ -47,10 +48,12 @@ impl Operations {
         if let Some(tenant) = &token.tenant {
             stored_tenant(&mut tx, tenant).await?;
         }
-        let kept = make_way_for(&mut tx, &token).await?;
+        let kept = make_way_for(&mut tx, &token)
+            .await
+            .map_err(|error| if error.is_because(Reason::NameTaken) { error.about("name") } else { error.into() })?;
         // It may have been revoked since this call was admitted.
         if caller.token().is_some_and(|parent| kept.iter().all(|stored| stored.hash != parent.hash)) {
-            return Err(OpError::PermissionDenied("the token of this call was revoked".to_owned()));
+            return Err(OpError::PermissionDenied("the token of this call was revoked".to_owned()).into());
         }
         self.check_token_count(&kept, &token)?;
         tx.add_api_token(&token).await?;
@@ -68,17 +71,17 @@ impl Operations {
         caller: &Caller,
         request: site::CreateApiTokenRequest,
         secret: &TokenSecret,
-    ) -> Result<ApiToken, OpError> {
+    ) -> Result<ApiToken, DetailedError> {
         check_token_name(&request.name)?;
-        let role: TokenRole = request.role.parse().map_err(|error: String| invalid("role", error))?;
+        let role: TokenRole = request.role.parse().map_err(|error: String| invalid_field("role", error))?;
         caller.leave_to_operators("role", role != TokenRole::Tenant, "another role than `tenant`")?;
         check_actions(role, &request.actions)?;
         let tenant = caller.tenant_for("tenant", &request.tenant)?.map(|tenant| tenant.to_string());
         if tenant.is_some() && role != TokenRole::Tenant {
-            return Err(invalid("tenant", "is only for the role `tenant`"));
+            return Err(invalid_field("tenant", "is only for the role `tenant`"));
         }
         if request.renewable && tenant.is_none() {
-            return Err(invalid("renewable", "is only for a token that is bound to a tenant"));
+            return Err(invalid_field("renewable", "is only for a token that is bound to a tenant"));
         }
         let parent = caller.token();
         let latest_end = parent.filter(|parent| !parent.is_renewable()).map(|parent| parent.expires_at);
@@ -235,14 +238,16 @@ fn shown(caller: &Caller, token: ApiToken) -> ApiToken {
 }
 
 /// Returns what a tenant's new token may do with tokens, which is never more than its parent may.
-fn granted_action(parent: Option<&ApiToken>, is_renewable: bool) -> Result<&'static str, OpError> {
-    let denied = |why: &str| Err(OpError::PermissionDenied(why.to_owned()));
+fn granted_action(parent: Option<&ApiToken>, is_renewable: bool) -> Result<&'static str, DetailedError> {
+    let denied = |why: &str| Err(OpError::PermissionDenied(why.to_owned()).into());
     match parent {
         // The new token would outlive the revocation of a certificate or of a person's account.
         None => denied("a tenant creates a token only with another API token: an operator creates the first"),
         Some(_) if !is_renewable => Ok(ApiToken::MAY_DELEGATE),
         Some(parent) if parent.is_renewable() => Ok(ApiToken::MAY_RENEW),
-        Some(_) => denied("renewable: the token of this call is not renewable itself"),
+        Some(_) => {
+            Err(field_error(OpError::PermissionDenied, "renewable", "the token of this call is not renewable itself"))
+        }
     }
 }
 
@@ -277,7 +282,7 @@ async fn make_way_for(tx: &mut Tx, new: &ApiToken) -> Result<Vec<ApiToken>, OpEr
     Ok(kept)
 }
 
-fn check_token_name(name: &str) -> Result<(), OpError> {
+fn check_token_name(name: &str) -> Result<(), DetailedError> {
     let is_valid = name.len() <= MAX_NAME_BYTES
         && name.starts_with(|first: char| first.is_ascii_alphanumeric())
         && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_.@".contains(&byte));
@@ -287,32 +292,38 @@ fn check_token_name(name: &str) -> Result<(), OpError> {
     let rule = format!(
         "must have 1 to {MAX_NAME_BYTES} letters, digits, `-`, `_`, `.` or `@`, and begin with a letter or digit"
     );
-    Err(invalid("name", rule))
+    Err(invalid_field("name", rule))
 }
 
-fn check_actions(role: TokenRole, actions: &[String]) -> Result<(), OpError> {
+fn check_actions(role: TokenRole, actions: &[String]) -> Result<(), DetailedError> {
     match (role == TokenRole::Service, actions.len()) {
         (false, 0) => Ok(()),
-        (false, _) => Err(invalid("actions", "are only for the role `service`")),
+        (false, _) => Err(invalid_field("actions", "are only for the role `service`")),
         (true, 1..=MAX_ACTIONS) => actions.iter().try_for_each(|pattern| {
-            WorkScope::check_pattern(pattern)
-                .map_err(|fault| invalid("actions", format!("`{:.80}` {fault}", pattern.escape_default().to_string())))
+            WorkScope::check_pattern(pattern).map_err(|fault| {
+                invalid_field("actions", format!("`{:.80}` {fault}", pattern.escape_default().to_string()))
+            })
         }),
-        (true, _) => Err(invalid("actions", format!("a service needs 1 to {MAX_ACTIONS}, e.g. `dpf.*`"))),
+        (true, _) => Err(invalid_field("actions", format!("a service needs 1 to {MAX_ACTIONS}, e.g. `dpf.*`"))),
     }
 }
 
 /// When a new token expires. `limit` is the expiry of the token that it is created with, unless that is renewable.
-fn expiry(valid_seconds: u64, max_days: u64, limit: Option<Timestamp>, now: Timestamp) -> Result<Timestamp, OpError> {
+fn expiry(
+    valid_seconds: u64,
+    max_days: u64,
+    limit: Option<Timestamp>,
+    now: Timestamp,
+) -> Result<Timestamp, DetailedError> {
     let seconds = if valid_seconds == 0 { DEFAULT_DAYS.min(max_days) * DAY_SECS } else { valid_seconds };
     let valid = Duration::from_secs(seconds);
     if seconds > max_days * DAY_SECS {
-        return Err(invalid("valid_seconds", format!("a token is valid for up to {max_days} days")));
+        return Err(invalid_field("valid_seconds", format!("a token is valid for up to {max_days} days")));
     }
     match limit.filter(|limit| *limit < now.after(valid)) {
         None => Ok(now.after(valid)),
         Some(limit) if valid_seconds == 0 => Ok(limit),
-        Some(limit) => Err(invalid(
+        Some(limit) => Err(invalid_field(
             "valid_seconds",
             format!("the new token would outlive the token of this call, which expires at {limit}"),
         )),

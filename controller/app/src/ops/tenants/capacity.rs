@@ -14,7 +14,7 @@ use crate::{
         caller::{Caller, Permission},
         context::Operations,
         detailed_error::DetailedError,
-        paging::{Page, page_token_error},
+        paging::Page,
         tenant_name::{TenantFilter, TenantName},
         vacancies::{Vacancies, Vacancy, is_vacant},
     },
@@ -65,7 +65,7 @@ impl Operations {
     ) -> Result<InstanceTypes, DetailedError> {
         let all = self.instance_types_detailed(caller, &request.tenant).await?;
         let page = Page::new("instance-types", &request.page_token, request.page_size);
-        let (types, next_page_token) = page.select(all, |one| one.name.clone()).map_err(|_| page_token_error())?;
+        let (types, next_page_token) = page.select(all, |one| one.name.clone())?;
         Ok(InstanceTypes { types, next_page_token })
     }
 

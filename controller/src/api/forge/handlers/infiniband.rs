@@ -3,7 +3,7 @@
 use proto::{fabric, forge};
 use tonic::Request;
 
-use super::convert::{ForgeResult, respond};
+use super::convert::{ForgeResult, reasoned, respond};
 use crate::api::{
     call::{Callers as _, warned},
     forge::service::ForgeService,
@@ -16,7 +16,7 @@ pub(super) async fn create_ib_partition(
     let (caller, request) = service.split(request);
     let warning =
         request.config.as_ref().and_then(|it| service.ops.new_tenant_warning(&caller, &it.tenant_organization_id));
-    warned(warning, respond(service.ops.create_partition(&caller, request).await))
+    warned(warning, reasoned(service.ops.create_partition_detailed(&caller, request).await))
 }
 
 pub(super) async fn update_ib_partition(
@@ -24,7 +24,7 @@ pub(super) async fn update_ib_partition(
     request: Request<forge::IbPartitionUpdateRequest>,
 ) -> ForgeResult<forge::IbPartition> {
     let (caller, request) = service.split(request);
-    respond(service.ops.update_partition(&caller, request).await)
+    reasoned(service.ops.update_partition_detailed(&caller, request).await)
 }
 
 pub(super) async fn delete_ib_partition(
@@ -32,8 +32,12 @@ pub(super) async fn delete_ib_partition(
     request: Request<forge::IbPartitionDeletionRequest>,
 ) -> ForgeResult<forge::IbPartitionDeletionResult> {
     let (caller, request) = service.split(request);
-    respond(
-        service.ops.delete_partition(&caller, request.id.as_ref()).await.map(|()| forge::IbPartitionDeletionResult {}),
+    reasoned(
+        service
+            .ops
+            .delete_partition_detailed(&caller, request.id.as_ref())
+            .await
+            .map(|()| forge::IbPartitionDeletionResult {}),
     )
 }
 
@@ -50,8 +54,8 @@ pub(super) async fn find_ib_partitions_by_ids(
     request: Request<forge::IbPartitionsByIdsRequest>,
 ) -> ForgeResult<forge::IbPartitionList> {
     let (caller, request) = service.split(request);
-    let found = service.ops.find_partitions(&caller, &request.ib_partition_ids).await;
-    respond(found.map(|ib_partitions| forge::IbPartitionList { ib_partitions }))
+    let found = service.ops.find_partitions_detailed(&caller, &request.ib_partition_ids).await;
+    reasoned(found.map(|ib_partitions| forge::IbPartitionList { ib_partitions }))
 }
 
 pub(super) async fn get_fabric_config(

@@ -1,10 +1,10 @@
 //! The calls on instances.
 
-use app::ops::{OpError, instance_id};
+use app::ops::instance_id;
 use proto::{common, forge};
 use tonic::Request;
 
-use super::convert::{ForgeResult, parse_machine, respond};
+use super::convert::{ForgeResult, parse_machine, reasoned, respond};
 use crate::api::{
     call::{Callers as _, forge_status, warned},
     forge::service::ForgeService,
@@ -18,7 +18,7 @@ pub(super) async fn allocate_instance(
         request.metadata().get(proto::IDEMPOTENCY_KEY).map(|key| String::from_utf8_lossy(key.as_bytes()).into_owned());
     let (caller, request) = service.split(request);
     let warning = service.ops.allocation_warning(&caller, &request);
-    warned(warning, respond(service.ops.allocate_once(&caller, key.as_deref(), request).await))
+    warned(warning, reasoned(service.ops.allocate_once_detailed(&caller, key.as_deref(), request).await))
 }
 
 pub(super) async fn allocate_instances(
@@ -26,8 +26,8 @@ pub(super) async fn allocate_instances(
     request: Request<forge::BatchInstanceAllocationRequest>,
 ) -> ForgeResult<forge::BatchInstanceAllocationResponse> {
     let (caller, request) = service.split(request);
-    let instances = service.ops.allocate_batch_once(&caller, request.instance_requests).await;
-    respond(instances.map(|instances| forge::BatchInstanceAllocationResponse { instances }))
+    let instances = service.ops.allocate_batch_once_detailed(&caller, request.instance_requests).await;
+    reasoned(instances.map(|instances| forge::BatchInstanceAllocationResponse { instances }))
 }
 
 pub(super) async fn release_instance(
@@ -35,7 +35,7 @@ pub(super) async fn release_instance(
     request: Request<forge::InstanceReleaseRequest>,
 ) -> ForgeResult<forge::InstanceReleaseResult> {
     let (caller, request) = service.split(request);
-    respond(service.ops.release_instance(&caller, request).await.map(|()| forge::InstanceReleaseResult {}))
+    reasoned(service.ops.release_instance_detailed(&caller, request).await.map(|()| forge::InstanceReleaseResult {}))
 }
 
 pub(super) async fn update_instance_config(
@@ -43,7 +43,7 @@ pub(super) async fn update_instance_config(
     request: Request<forge::InstanceConfigUpdateRequest>,
 ) -> ForgeResult<forge::Instance> {
     let (caller, request) = service.split(request);
-    respond(service.ops.update_instance_detailed(&caller, request).await.map_err(OpError::from))
+    reasoned(service.ops.update_instance_detailed(&caller, request).await)
 }
 
 pub(super) async fn invoke_instance_power(
@@ -51,7 +51,7 @@ pub(super) async fn invoke_instance_power(
     request: Request<forge::InstancePowerRequest>,
 ) -> ForgeResult<forge::InstancePowerResult> {
     let (caller, request) = service.split(request);
-    respond(service.ops.restart_instance(&caller, request).await.map(|()| forge::InstancePowerResult {}))
+    reasoned(service.ops.restart_instance_detailed(&caller, request).await.map(|()| forge::InstancePowerResult {}))
 }
 
 pub(super) async fn find_instance_ids(
@@ -59,8 +59,8 @@ pub(super) async fn find_instance_ids(
     request: Request<forge::InstanceSearchFilter>,
 ) -> ForgeResult<forge::InstanceIdList> {
     let (caller, request) = service.split(request);
-    let ids = service.ops.find_instance_ids(&caller, &request).await;
-    respond(ids.map(|ids| forge::InstanceIdList { instance_ids: ids.into_iter().map(Into::into).collect() }))
+    let ids = service.ops.find_instance_ids_detailed(&caller, &request).await;
+    reasoned(ids.map(|ids| forge::InstanceIdList { instance_ids: ids.into_iter().map(Into::into).collect() }))
 }
 
 pub(super) async fn find_instances_by_ids(
@@ -68,8 +68,8 @@ pub(super) async fn find_instances_by_ids(
     request: Request<forge::InstancesByIdsRequest>,
 ) -> ForgeResult<forge::InstanceList> {
     let (caller, request) = service.split(request);
-    let instances = service.ops.find_instances(&caller, &request.instance_ids).await;
-    respond(instances.map(|instances| forge::InstanceList { instances }))
+    let instances = service.ops.find_instances_detailed(&caller, &request.instance_ids).await;
+    reasoned(instances.map(|instances| forge::InstanceList { instances }))
 }
 
 pub(super) async fn update_instance_phone_home_last_contact(

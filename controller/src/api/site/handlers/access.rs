@@ -5,7 +5,7 @@ use proto::site;
 use store::Author;
 use tonic::{Request, Status};
 
-use super::convert::{SiteResult, respond};
+use super::convert::{SiteResult, reasoned, respond};
 use crate::{
     access::{Admission, Credentials},
     api::{
@@ -45,8 +45,8 @@ pub(super) async fn create_api_token(
     request: Request<site::CreateApiTokenRequest>,
 ) -> SiteResult<site::CreatedApiToken> {
     let (caller, request) = service.split(request);
-    let created = service.ops.create_api_token(&caller, request).await;
-    respond(created.map(|(token, secret)| site::CreatedApiToken {
+    let created = service.ops.create_api_token_detailed(&caller, request).await;
+    reasoned(created.map(|(token, secret)| site::CreatedApiToken {
         token: Some(token_to_proto(&service.ops, token)),
         secret: secret.reveal(),
     }))
@@ -88,8 +88,8 @@ pub(super) async fn list_acts(
     request: Request<site::ListActsRequest>,
 ) -> SiteResult<site::ListActsResponse> {
     let (caller, request) = service.split(request);
-    let page = service.ops.audit_events(&caller, &request).await;
-    respond(page.map(|(events, next_page_token)| site::ListActsResponse {
+    let page = service.ops.audit_events_detailed(&caller, &request).await;
+    reasoned(page.map(|(events, next_page_token)| site::ListActsResponse {
         acts: audit_events_to_proto(events),
         next_page_token,
     }))

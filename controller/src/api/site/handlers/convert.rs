@@ -3,7 +3,7 @@
 use app::ops::{DetailedError, OpError};
 use tonic::{Response, Status};
 
-use crate::api::call::{reasoned_status, site_status};
+use crate::api::call::site_status;
 
 pub(super) type SiteResult<T> = Result<Response<T>, Status>;
 
@@ -12,5 +12,5 @@ pub(super) fn respond<T>(result: Result<T, OpError>) -> SiteResult<T> {
 }
 
 pub(super) fn reasoned<T>(result: Result<T, DetailedError>) -> SiteResult<T> {
-    result.map(Response::new).map_err(reasoned_status)
+    result.map(Response::new).map_err(site_status)
 }

@@ -3,7 +3,7 @@
 use proto::site;
 use tonic::Request;
 
-use super::convert::{SiteResult, respond};
+use super::convert::{SiteResult, reasoned, respond};
 use crate::api::{
     call::Callers as _,
     site::{service::SiteService, wipes::wipes_to_proto},
@@ -14,7 +14,7 @@ pub(super) async fn list_wipes(
     request: Request<site::ListWipesRequest>,
 ) -> SiteResult<site::Wipes> {
     let (caller, request) = service.split(request);
-    respond(service.ops.wipe_records(&caller, &request).await.map(wipes_to_proto))
+    reasoned(service.ops.wipe_records_detailed(&caller, &request).await.map(wipes_to_proto))
 }
 
 pub(super) async fn get_image_log(

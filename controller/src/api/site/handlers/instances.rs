@@ -1,10 +1,10 @@
 //! The calls on instances and their extension services.
 
-use app::ops::invalid;
+use app::ops::invalid_field;
 use proto::site;
 use tonic::Request;
 
-use super::convert::{SiteResult, respond};
+use super::convert::{SiteResult, reasoned, respond};
 use crate::api::{
     call::{Callers as _, site_status, warned},
     site::{
@@ -55,7 +55,7 @@ pub(super) async fn list_instances(
     request: Request<site::ListInstancesRequest>,
 ) -> SiteResult<site::ListInstancesResponse> {
     let (caller, request) = service.split(request);
-    respond(service.ops.list_instances(&caller, &request).await)
+    reasoned(service.ops.list_instances_detailed(&caller, &request).await)
 }
 
 pub(super) async fn get_instance_history(
@@ -63,6 +63,6 @@ pub(super) async fn get_instance_history(
     request: Request<site::InstanceRef>,
 ) -> SiteResult<site::InstanceHistory> {
     let (caller, request) = service.split(request);
-    let id = request.instance_id.parse().map_err(|error| site_status(invalid("instance_id", error)))?;
+    let id = request.instance_id.parse().map_err(|error| site_status(invalid_field("instance_id", error)))?;
     respond(service.ops.instance_history(&caller, id).await.and_then(instance_history_to_proto))
 }

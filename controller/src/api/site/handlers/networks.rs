@@ -5,7 +5,7 @@ use fleet::Vpc;
 use proto::site;
 use tonic::{Request, Response};
 
-use super::convert::{SiteResult, respond};
+use super::convert::{SiteResult, reasoned, respond};
 use crate::api::{
     call::{Callers as _, site_status, warned},
     site::{
@@ -22,10 +22,10 @@ pub(super) async fn create_vpc(
     let (caller, request) = service.split(request);
     let warning = service.ops.new_tenant_warning(&caller, &request.tenant_organization_id);
     let created = async {
-        let vpc = service.ops.create_vpc(&caller, &request).await?;
-        whole_vpc(service, &caller, vpc, Vec::new()).await
+        let vpc = service.ops.create_vpc_detailed(&caller, &request).await?;
+        Ok(whole_vpc(service, &caller, vpc, Vec::new()).await?)
     };
-    warned(warning, respond(created.await))
+    warned(warning, reasoned(created.await))
 }
 
 /// Returns all that the API shows of a VPC. `peers` are the names of those that the caller sees.
@@ -61,7 +61,7 @@ pub(super) async fn update_vpc(
     request: Request<site::UpdateVpcRequest>,
 ) -> SiteResult<site::Vpc> {
     let (caller, request) = service.split(request);
-    let id = service.ops.update_vpc(&caller, &request).await.map_err(site_status)?;
+    let id = service.ops.update_vpc_detailed(&caller, &request).await.map_err(site_status)?;
     let (vpc, peers) = service.ops.vpc(&caller, &id.to_string()).await.map_err(site_status)?;
     respond(whole_vpc(service, &caller, vpc, peers).await)
 }
@@ -73,7 +73,7 @@ pub(super) async fn delete_vpc(service: &SiteService, request: Request<site::Del
 
 pub(super) async fn peer_vpcs(service: &SiteService, request: Request<site::PeerVpcsRequest>) -> SiteResult<()> {
     let (caller, request) = service.split(request);
-    respond(service.ops.peer_vpcs(&caller, &request).await)
+    reasoned(service.ops.peer_vpcs_detailed(&caller, &request).await)
 }
 
 pub(super) async fn set_vpc_source_check(
@@ -97,7 +97,7 @@ pub(super) async fn create_segment(
     request: Request<site::CreateSegmentRequest>,
 ) -> SiteResult<site::Segment> {
     let (caller, request) = service.split(request);
-    respond(service.ops.create_segment(&caller, &request).await.map(|segment| segment_to_proto(&segment)))
+    reasoned(service.ops.create_segment_detailed(&caller, &request).await.map(|segment| segment_to_proto(&segment)))
 }
 
 pub(super) async fn delete_segment(

@@ -1,6 +1,6 @@
 //! The calls on security groups.
 
-use app::ops::{OpError, Page};
+use app::ops::Page;
 use proto::site;
 use tonic::Request;
 
@@ -19,8 +19,8 @@ pub(super) async fn put_security_group(
 ) -> SiteResult<site::SecurityGroup> {
     let (caller, request) = service.split(request);
     let warning = service.ops.new_tenant_warning(&caller, &request.tenant_organization_id);
-    let stored = service.ops.put_security_group_detailed(&caller, request).await.map_err(OpError::from);
-    warned(warning, respond(stored.map(group_to_proto)))
+    let stored = service.ops.put_security_group_detailed(&caller, request).await;
+    warned(warning, reasoned(stored.map(group_to_proto)))
 }
 
 pub(super) async fn update_security_group(
@@ -64,5 +64,5 @@ pub(super) async fn attach_security_group(
 ) -> SiteResult<()> {
     let (caller, request) = service.split(request);
     let group = Some(request.group.as_str()).filter(|name| !name.is_empty());
-    respond(service.ops.attach_security_group(&caller, &request.vpc, group).await)
+    reasoned(service.ops.attach_security_group_detailed(&caller, &request.vpc, group).await)
 }
