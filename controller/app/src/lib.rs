@@ -49,6 +49,7 @@ mod change;
 mod claim_watch;
 pub mod consoles;
 mod database_upkeep;
+mod deletion_driver;
 pub mod dpu_install;
 mod driver;
 pub mod drivers;

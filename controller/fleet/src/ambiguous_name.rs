@@ -37,3 +37,14 @@ impl AmbiguousName {
         Err(Self { name: one_line(name), what, candidates })
     }
 }
+
+/// Removes from instances of one name those that are being released, if their tenant has given that name to another.
+/// `describe` returns an instance's tenant, and whether it is being released.
+pub fn leave_out_succeeded<T>(namesakes: &mut Vec<T>, describe: impl Fn(&T) -> (&str, bool)) {
+    let kept = namesakes.iter().map(&describe).filter(|(_, is_released)| !is_released);
+    let with_successor: Vec<String> = kept.map(|(tenant, _)| tenant.to_owned()).collect();
+    namesakes.retain(|one| {
+        let (tenant, is_released) = describe(one);
+        !is_released || with_successor.iter().all(|other| other != tenant)
+    });
+}

@@ -29,7 +29,7 @@ mod released;
 pub mod search;
 pub mod validation;
 
-pub use ambiguous_name::AmbiguousName;
+pub use ambiguous_name::{AmbiguousName, leave_out_succeeded};
 pub use cache::{
     ApiTokens, CacheWriter, ChangedDpus, Collection, DueBatches, HostCursor, Networks, PoolChange, RackReports, Rented,
     SiteCache, SiteStats, SiteUpdate, UnknownHost, Used, used_by,
@@ -55,7 +55,7 @@ pub use records::{
 };
 pub use records::{ApiToken, IbPartition, ItemContent, NamedItem, Tenant, TokenRole, Usage};
 pub use records::{AttachedAddresses, FormerRoute, PublicAddress};
-pub use records::{ClientKind, Lease, VpcDns};
+pub use records::{ClientKind, Deletion, Lease, VpcDns};
 pub use records::{ClockReading, Skew, UsageClock};
 pub use records::{DatabaseTrust, Found, SYSTEM_DISK, TypedFinding, UnreadableFinding};
 pub use records::{Holding, Holdings, HoldingsTable, SinceBackup};

@@ -163,7 +163,7 @@ async fn find(controller: &mut Controller, given: &str, tenant: Option<&str>) ->
 fn list(partitions: &[FabricPartition]) -> Listing {
     let row = |one: &FabricPartition| {
         let ports = if one.is_terminating {
-            "terminating".to_owned()
+            "deleting".to_owned()
         } else if one.ports == 0 {
             String::new()
         } else {

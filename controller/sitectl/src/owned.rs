@@ -75,6 +75,14 @@ impl Named {
     }
 }
 
+/// Says what has become of a VPC or a group whose deletion the site has accepted.
+pub(crate) fn deleted(name: &str, is_left: bool) -> String {
+    if is_left {
+        return format!("{name} is being deleted; that finishes by itself once no DPU uses it");
+    }
+    format!("{name} is deleted")
+}
+
 /// Wraps a message so that the controller replaces nothing, even if another caller has just taken the name. A
 /// controller of 0.4.0 ignores this, so [`Named::check_new`] is needed too.
 pub(crate) fn creating<T>(message: T) -> Request<T> {

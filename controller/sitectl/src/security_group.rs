@@ -2,9 +2,10 @@
 
 use std::path::PathBuf;
 
+use app::ops::network_state;
 use proto::site::{
     AttachSecurityGroupRequest, DeleteSecurityGroupRequest, ListSecurityGroupsRequest, ListSecurityGroupsResponse,
-    SecurityGroup, SecurityRule,
+    SecurityGroup, SecurityGroupRef, SecurityRule,
 };
 
 use crate::{
@@ -12,7 +13,7 @@ use crate::{
     failure::Failure,
     filter::TenantFilter,
     output::{Format, Listing},
-    owned::{Named, Owned, creating},
+    owned::{Named, Owned, creating, deleted},
 };
 
 #[derive(clap::Subcommand)]
@@ -48,7 +49,7 @@ pub(crate) enum SecurityGroupCommand {
         #[arg(long)]
         vpc: String,
     },
-    /// Deletes a security group that no VPC or instance uses
+    /// Deletes a security group whose VPCs and instances are deleted, or are being deleted
     #[command(after_help = "Example:\n  sitectl security-group delete web")]
     Delete(Named),
 }
@@ -97,7 +98,9 @@ pub(crate) async fn run(
     match command {
         SecurityGroupCommand::Create(args) => {
             let wanted = args.read()?;
-            args.named.check_new(all(&mut controller).await?)?;
+            let mut others = all(&mut controller).await?;
+            others.retain(|other| other.state != network_state(true));
+            args.named.check_new(others)?;
             let group = controller.site.put_security_group(creating(wanted)).await.map(heeded).map_err(failure)?;
             format.answer(&group, show)
         }
@@ -131,11 +134,13 @@ pub(crate) async fn run(
             done(text)
         }
         SecurityGroupCommand::Delete(named) => {
-            let text = format!("{} is deleted", named.name);
+            let typed = named.name.clone();
             let name =
                 if named.of.tenant.is_empty() { named.name } else { named.find(all(&mut controller).await?)?.name };
-            controller.site.delete_security_group(DeleteSecurityGroupRequest { name }).await.map_err(failure)?;
-            done(text)
+            let request = DeleteSecurityGroupRequest { name: name.clone(), when_unused: false };
+            controller.site.delete_security_group(request).await.map_err(failure)?;
+            let is_left = controller.site.get_security_group(SecurityGroupRef { name }).await.is_ok();
+            done(deleted(&typed, is_left))
         }
     }
 }
@@ -147,14 +152,14 @@ async fn all(controller: &mut Controller) -> Result<Vec<SecurityGroup>, Failure>
 
 fn show(group: &SecurityGroup) -> String {
     let rules = if group.rules.is_empty() {
-        format!("{} of {} has no rules", group.name, group.tenant())
+        format!("{} of {} has no rules\nstate: {}", group.name, group.tenant(), group.state)
     } else {
         list(std::slice::from_ref(group)).table()
     };
     format!("{rules}\nstateful egress: {}", if group.stateful_egress { "on" } else { "off" })
 }
 
-/// Returns one row for each rule. The names include the groups without rules.
+/// Returns one row for each rule, and one for each group without rules.
 fn list(groups: &[SecurityGroup]) -> Listing {
     let end = |net: &str, ports: &str| {
         let net = if net.is_empty() { "anywhere" } else { net };
@@ -169,10 +174,27 @@ fn list(groups: &[SecurityGroup]) -> Listing {
             format!("{} {} {}", rule.action, rule.direction, rule.protocol),
             end(&rule.source, &rule.source_ports),
             end(&rule.destination, &rule.destination_ports),
+            group.state.clone(),
         ]
     };
-    let rows = groups.iter().flat_map(|group| group.rules.iter().map(move |rule| row(group, rule)));
-    let head = ["GROUP", "TENANT", "VERSION", "RULE", "WHAT", "FROM", "TO"];
+    let mut rows = Vec::new();
+    for group in groups {
+        rows.extend(group.rules.iter().map(|rule| row(group, rule)));
+        if group.rules.is_empty() {
+            let [name, tenant, version, .., state] = row(group, &SecurityRule::default());
+            rows.push([
+                name,
+                tenant,
+                version,
+                String::new(),
+                "no rules".to_owned(),
+                String::new(),
+                String::new(),
+                state,
+            ]);
+        }
+    }
+    let head = ["GROUP", "TENANT", "VERSION", "RULE", "WHAT", "FROM", "TO", "STATE"];
     let names = groups.iter().map(|group| group.name.clone()).collect();
-    Listing::new(head, rows.collect(), "no security groups with rules").named(names)
+    Listing::new(head, rows, "no security groups").named(names)
 }

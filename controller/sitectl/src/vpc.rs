@@ -10,7 +10,7 @@ use crate::{
     failure::Failure,
     filter::TenantFilter,
     output::{Format, Listing},
-    owned::{Named, Owned},
+    owned::{Named, Owned, deleted},
 };
 
 #[derive(clap::Subcommand)]
@@ -84,7 +84,7 @@ pub(crate) enum VpcCommand {
         #[arg(value_name = "on|off")]
         state: types::Truth,
     },
-    /// Deletes a VPC that no instance uses
+    /// Deletes a VPC whose instances are deleted, or are being deleted
     #[command(after_help = "Example:\n  sitectl vpc delete green")]
     Delete(Named),
 }
@@ -170,10 +170,11 @@ pub(crate) async fn run(command: VpcCommand, mut controller: Controller, format:
             format.answer(&serde_json::json!({}), |_| text)
         }
         VpcCommand::Delete(named) => {
-            let text = format!("{} is deleted", named.name);
+            let name = named.name.clone();
             let vpc = reference(&mut controller, named).await?;
-            controller.site.delete_vpc(DeleteVpcRequest { vpc }).await.map_err(failure)?;
-            format.answer(&serde_json::json!({}), |_| text)
+            controller.site.delete_vpc(DeleteVpcRequest { vpc: vpc.clone() }).await.map_err(failure)?;
+            let is_left = controller.site.get_vpc(VpcRef { vpc }).await.is_ok();
+            format.answer(&serde_json::json!({}), |_| deleted(&name, is_left))
         }
     }
 }
@@ -221,10 +222,11 @@ fn list(vpcs: &[Vpc]) -> Listing {
             peers(vpc),
             vpc.id.clone(),
             if vpc.source_check { "on" } else { "off" }.to_owned(),
+            vpc.state.clone(),
         ]
     };
     Listing::new(
-        ["VPC", "TENANT", "VNI", "VIRTUALIZATION", "PROFILE", "PREFIXES", "PEERS", "ID", "SOURCE-CHECK"],
+        ["VPC", "TENANT", "VNI", "VIRTUALIZATION", "PROFILE", "PREFIXES", "PEERS", "ID", "SOURCE-CHECK", "STATE"],
         vpcs.iter().map(row).collect(),
         "no VPCs",
     )

@@ -72,8 +72,8 @@ impl Site {
 
     fn no_quota_is_exceeded(&self) -> Result<()> {
         for (tenant, quota) in TENANTS.into_iter().zip(QUOTAS).filter(|_| self.careless.is_none()) {
-            let has =
-                self.truth.hosts.iter().flat_map(|record| &record.instance).filter(|one| one.tenant == tenant).count();
+            let instances = self.truth.hosts.iter().flat_map(|record| &record.instance);
+            let has = instances.filter(|one| one.tenant == tenant && one.deletion_requested_at.is_none()).count();
             ensure!(has <= quota as usize, "{tenant} has {has} hosts, and a quota of {quota}");
         }
         Ok(())

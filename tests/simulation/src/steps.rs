@@ -48,7 +48,18 @@ impl Site {
             let renewed = self.call(async move { site.store().renew_next_slice(site.dirty()).await }).await?;
             ensure!(renewed.is_ok() || self.faults > 0, "instances get no new versions: {renewed:?}");
         }
+        self.finish_deletions().await?;
         self.advance_rollout().await
+    }
+
+    async fn finish_deletions(&mut self) -> Result<()> {
+        let has_any = self.controller.store.cached_now().is_some_and(|cache| !cache.deletions.all().is_empty());
+        if has_any && !self.controller.database.is_killed() {
+            let operations = self.controller.site.operations();
+            let finished = self.call(async move { operations.finish_deletions().await }).await?;
+            ensure!(finished.is_ok() || self.faults > 0, "deletions do not finish: {finished:?}");
+        }
+        Ok(())
     }
 
     /// Gives each of a year's drivers a pass. Like the daemon's runner, it holds them back while the site is paused.

@@ -10,6 +10,7 @@ use crate::{
     claim_watch::ClaimWatch,
     consoles::Consoles,
     database_upkeep::{Checkpoint, LoginFile, Memory, Progress, Renewals},
+    deletion_driver::Deletions,
     driver::Driver,
     explore::{DiscoveryDriver, Explorer},
     infiniband::Infiniband,
@@ -74,6 +75,7 @@ impl<'a> SiteDrivers<'a> {
             Box::new(RetentionDriver::new(store.clone(), site.operations().growth().clone())),
             Box::new(site.rollouts().clone()),
             Box::new(ClaimWatch::new(site.operations())),
+            Box::new(Deletions(site.operations())),
         ];
         if store.file().is_some() {
             drivers.push(Box::new(Checkpoint::new(store.clone())));

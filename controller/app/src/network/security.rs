@@ -107,6 +107,28 @@ pub async fn delete_security_group(tx: &mut Tx, name: &str) -> Result<(), Securi
     Ok(tx.remove_security_group(name).await?)
 }
 
+/// Gives a group another name, by which its VPCs and instances have it from then on. Its rules stay.
+pub(crate) async fn rename_security_group(
+    tx: &mut Tx,
+    group: &SecurityGroup,
+    name: &str,
+    now: Timestamp,
+) -> Result<(), StoreError> {
+    tx.add_security_group(&SecurityGroup { name: name.to_owned(), ..group.clone() }).await?;
+    let mut instances = tx.instances_using(Used::Group(&group.name)).await?;
+    for instance in &mut instances {
+        instance.config.network_security_group_id = Some(name.to_owned());
+        tx.store_instance(instance, instance.config_version, instance.desired_instance_version).await?;
+    }
+    for vpc in tx.vpcs_with_group(&group.name).await? {
+        tx.set_vpc_security_group(vpc.id, Some(name)).await?;
+        instances.extend(with_group_of(tx, &vpc).await?);
+    }
+    tx.remove_security_group(&group.name).await?;
+    // The configuration of a DPU has the name.
+    renew_networks(tx, now, instances, "its security group was renamed").await
+}
+
 /// Instances that the group of a VPC applies to.
 async fn with_group_of(tx: &mut Tx, vpc: &Vpc) -> Result<Vec<Instance>, StoreError> {
     let mut instances = tx.instances_using(Used::Vpc(vpc.id)).await?;

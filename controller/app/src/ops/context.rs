@@ -147,6 +147,12 @@ impl Operations {
             let site = self.cached().await?;
             return Ok((self.begin(caller).await?, site));
         }
+        self.begin_alone(caller).await
+    }
+
+    /// Begins a change in a transaction of its own. The site in memory has all earlier changes, and has this one before
+    /// the next begins.
+    pub(super) async fn begin_alone(&self, caller: &Caller) -> Result<(Change<'_>, Arc<SiteCache>), OpError> {
         self.store.check_pause()?;
         let (tx, site) = self.changes(caller)?.begin_alone().await?;
         Ok((tx.with_error(), site))

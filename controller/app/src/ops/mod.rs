@@ -62,6 +62,7 @@ pub use hosts::inventory::host_labels;
 pub use hosts::work::{WorkDetails, names_segments, reportable_facts};
 pub use instances::reserved_labels::is_protected;
 pub(crate) use names::cached_host;
+pub use networks::deletion::network_state;
 pub use paging::{Page, PageSize, invalid_page_token};
 pub use quiet_hosts::{QuietHost, QuietHosts};
 pub use reason::Reason;

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, num::NonZeroU32, path::PathBuf, sync::Arc};
 
-use fleet::{Config, InterlockSettings, OthersFulfil, VirtualFunctions, WipeSettings};
+use fleet::{Config, InterlockSettings, OthersFulfil, TenantSettings, VirtualFunctions, WipeSettings};
 
 use crate::boot::BootService;
 
@@ -22,6 +22,8 @@ pub struct OperationSettings {
     pub(crate) max_tenant_tokens: usize,
     /// The longest validity of a token that a tenant creates.
     pub(crate) max_tenant_token_days: u64,
+    /// So many unfinished releases of a tenant count against no quota. `None` means the settings' default.
+    max_unfinished_releases: Option<u16>,
     /// The MiB that one tenant may add to the audit log in a day, if there is a limit.
     pub audit_megabytes_per_day: Option<NonZeroU32>,
     /// The boot service, if the site has one.
@@ -35,6 +37,10 @@ pub struct OperationSettings {
 }
 
 impl OperationSettings {
+    pub(super) fn max_unfinished_releases(&self) -> usize {
+        self.max_unfinished_releases.unwrap_or_else(|| TenantSettings::default().max_unfinished_releases).into()
+    }
+
     /// Takes the settings from a configuration. Two do not follow from it alone: the default of `virtual_functions`
     /// depends on the database, and `boot` on the port that the controller listens on.
     #[must_use]
@@ -47,6 +53,7 @@ impl OperationSettings {
             audit_megabytes_per_day: NonZeroU32::new(config.tenants.audit_megabytes_per_day),
             max_tenant_tokens: config.tenants.max_tokens.into(),
             max_tenant_token_days: config.tenants.max_token_days.get().into(),
+            max_unfinished_releases: Some(config.tenants.max_unfinished_releases),
             boot,
             site_file: config.site_file.clone(),
             interlocks: config.interlocks.clone(),

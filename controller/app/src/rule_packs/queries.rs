@@ -6,7 +6,7 @@ use std::{collections::BTreeSet, sync::Arc};
 use fleet::{CIRCLE_SOURCE, HELD_SOURCE, HostRecord, Request, RequestKind};
 use proto::site;
 use rules::{BootChoice, Decision, Prevented, Purpose, RuleSet, Snapshot, TenantState};
-use types::{HealthReport, Timestamp};
+use types::{HealthAlert, HealthReport, Timestamp};
 
 use super::{
     active_rules::ActiveRules,
@@ -118,6 +118,20 @@ impl RuleQueries {
     pub(crate) fn decision_without(&self, host: &HostRecord, kind: RequestKind) -> Decision {
         let requests = host.requests.iter().filter(|other| other.kind != kind).cloned().collect();
         without_timer(self.rules.of(host).decision(&self.snapshot_now(&HostRecord { requests, ..host.clone() }))).0
+    }
+
+    /// Returns true if the rules would decide otherwise without the alerts of the host's DPUs that `is_meant` selects.
+    pub(crate) fn waits_for_dpu_alerts(&self, host: &HostRecord, is_meant: impl Fn(&HealthAlert) -> bool) -> bool {
+        let mut without = host.clone();
+        let mut has_removed_any = false;
+        for (_, reports) in without.health.iter_mut().filter(|(machine, _)| host.dpu(machine).is_some()) {
+            for applied in reports {
+                has_removed_any |= applied.report.alerts.iter().any(&is_meant);
+                applied.report.alerts.retain(|alert| !is_meant(alert));
+            }
+        }
+        let decision = |record| without_timer(self.rules.of(host).decision(&self.snapshot_now(record))).0;
+        has_removed_any && decision(host) != decision(&without)
     }
 
     /// The switches of the site.

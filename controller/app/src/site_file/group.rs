@@ -36,7 +36,7 @@ pub fn read_security_group(path: &Path) -> Result<SecurityGroup, SiteFileError> 
 fn from_response(text: &str) -> Option<String> {
     let mut group: serde_json::Map<_, _> = serde_json::from_str(text).ok()?;
     group.remove("version")?;
-    group.retain(|key, _| key != "name" && key != "tenant_organization_id");
+    group.retain(|key, _| !["name", "tenant_organization_id", "state"].contains(&key.as_str()));
     for rule in group.get_mut("rules")?.as_array_mut()? {
         rule.as_object_mut()?.retain(|_, value| *value != "");
     }

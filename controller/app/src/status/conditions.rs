@@ -20,6 +20,8 @@ pub(crate) enum Condition {
     TurnedOffByOperator,
     Held,
     InstallationFailed,
+    /// [`Self::all_of`] does not find this one, because it takes a decision of the rules.
+    ReleaseHeld,
 }
 
 impl Condition {
@@ -73,6 +75,7 @@ impl Condition {
             Self::Off | Self::TurnedOffByOperator => "off",
             Self::Held => "held",
             Self::InstallationFailed => "installation_failed",
+            Self::ReleaseHeld => "release_held",
         }
     }
 
@@ -86,6 +89,7 @@ impl Condition {
             Self::Off => "the host is off",
             Self::TurnedOffByOperator => "the site's operators have turned the host off",
             Self::Held => "the site cannot act on the host now, so requests may have to wait for its operators",
+            Self::ReleaseHeld => "the release waits for the site's operators, and is not billed",
             // The details have the installer's own account.
             Self::InstallationFailed => "",
         }

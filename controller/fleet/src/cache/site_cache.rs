@@ -35,8 +35,8 @@ use crate::{
     ambiguous_name::AmbiguousName,
     ids::{InstanceId, VpcId},
     records::{
-        Address, AppliedReport, ExtensionService, FormerRoute, HostRecord, IbPartition, MachineAddress, NamedItem,
-        PoolId, PoolUsage, PublicAddress, Tenant, VpcDns,
+        Address, AppliedReport, Deletion, ExtensionService, FormerRoute, HostRecord, IbPartition, MachineAddress,
+        NamedItem, PoolId, PoolUsage, PublicAddress, Tenant, VpcDns,
     },
     search::{KeyQuery, Query, Ranking},
 };
@@ -64,6 +64,8 @@ pub struct SiteCache {
     pub items: Collection<NamedItem>,
     /// The name servers and domains of the VPCs that have their own, by id.
     pub vpc_dns: Collection<VpcDns>,
+    /// The unfinished deletions of VPCs and security groups, by [`Deletion::name`].
+    pub deletions: Collection<Deletion>,
     /// Public addresses, by tenant.
     pub public_addresses: Collection<PublicAddress>,
     /// Routes of public addresses whose end is not confirmed, by DPU.
@@ -94,6 +96,20 @@ impl SiteCache {
     /// Returns a VPC's own name servers and domain.
     pub fn dns_of(&self, vpc: VpcId) -> VpcDns {
         self.vpc_dns.get(&vpc.to_string()).pop().map(Arc::unwrap_or_clone).unwrap_or_default()
+    }
+
+    /// Returns true if the deletion of a VPC was accepted, and has not finished.
+    pub fn is_deleting_vpc(&self, vpc: VpcId) -> bool {
+        self.has_deletion(&Deletion::Vpc(vpc))
+    }
+
+    /// Returns the same for the security group with this stored name.
+    pub fn is_deleting_group(&self, name: &str) -> bool {
+        self.has_deletion(&Deletion::Group(name.to_owned()))
+    }
+
+    fn has_deletion(&self, deletion: &Deletion) -> bool {
+        self.deletions.get(&deletion.name()).iter().any(|stored| **stored == *deletion)
     }
 
     /// Differs after each change. It rises just before the change can be read.

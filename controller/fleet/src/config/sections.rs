@@ -268,6 +268,8 @@ pub struct TenantSettings {
     pub max_tokens: u8,
     /// For how many days at most a token is valid that a tenant creates. No token is valid for more than 365.
     pub max_token_days: std::num::NonZeroU16,
+    /// So many of a tenant's instances whose release has not finished count against no quota. Further ones do.
+    pub max_unfinished_releases: u16,
 }
 
 impl Default for TenantSettings {
@@ -276,6 +278,7 @@ impl Default for TenantSettings {
             must_exist: false,
             storage_factor: std::num::NonZeroU8::MIN,
             max_tokens: 0,
+            max_unfinished_releases: 8,
             max_token_days: std::num::NonZeroU16::MIN.saturating_add(29),
             calls_per_second: std::num::NonZeroU32::MIN.saturating_add(49),
             audit_megabytes_per_day: 64,

@@ -3,6 +3,7 @@
 mod action;
 mod address;
 mod api_token;
+mod deletion;
 mod disk_image;
 mod dpu;
 mod event;
@@ -41,6 +42,7 @@ mod work_order;
 pub use action::{Action, ActionStatus};
 pub use address::{Address, AddressPool};
 pub use api_token::{ApiToken, TokenRole};
+pub use deletion::Deletion;
 pub use disk_image::ImageUrl;
 pub use dpu::{Dpu, NewDpu};
 pub use event::{Event, EventKind};

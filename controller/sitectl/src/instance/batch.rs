@@ -152,13 +152,14 @@ impl Batch {
 
     /// With a `fault`, the hosts are given back as broken. Returns the command's answer.
     pub(crate) async fn delete(
-        self,
+        mut self,
         controller: &mut Controller,
         fault: Option<&str>,
         consent: Consent,
         wait: Wait,
         format: Format,
     ) -> Result<String, Failure> {
+        self.leave_out_released();
         check_unprotected(&self.servers)?;
         self.confirm(controller, consent, "deletes", ", and wipes their disks").await?;
         for server in &self.servers {

@@ -69,6 +69,11 @@ pub(super) fn tenant_of(instance: &forge::Instance) -> &str {
     tenant.map_or("", |tenant| &tenant.tenant_organization_id)
 }
 
+fn is_released(instance: &forge::Instance) -> bool {
+    let status = instance.status.as_ref().and_then(|status| status.tenant.as_ref());
+    status.is_some_and(|status| status.state() == forge::TenantState::Terminating)
+}
+
 /// Instances with this name in any case: all, or enough for a refusal.
 async fn named(controller: &mut Controller, name: &str) -> Result<Vec<forge::Instance>, Failure> {
     let request = site::ListInstancesRequest { name: name.to_owned(), ..Default::default() };
@@ -77,6 +82,7 @@ async fn named(controller: &mut Controller, name: &str) -> Result<Vec<forge::Ins
         answer => answer.map_err(controller.failure())?.into_inner().instances,
     };
     instances.retain(|instance| name_of(instance).to_lowercase() == name.to_lowercase());
+    fleet::leave_out_succeeded(&mut instances, |one| (tenant_of(one), is_released(one)));
     Ok(instances)
 }
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use app::ops::{Caller, DetailedError, Operations, Permission, Reason, invalid_field};
+use app::ops::{Caller, DetailedError, OpError, Operations, Permission, Reason, invalid_field, network_state};
 use fleet::{SecurityGroup, SecurityRule, network::parse_rules};
 use proto::site;
 use serde::Serialize;
@@ -36,7 +36,14 @@ pub(crate) fn group_to_proto(group: SecurityGroup) -> site::SecurityGroup {
         stateful_egress: group.stateful_egress,
         rules: group.rules.into_iter().map(rule).collect(),
         version: group.version.to_string(),
+        state: network_state(false).to_owned(),
     }
+}
+
+/// Returns a stored group with its state.
+pub(super) async fn shown_group(ops: &Operations, group: SecurityGroup) -> Result<site::SecurityGroup, OpError> {
+    let state = ops.security_group_state(&group).await?.to_owned();
+    Ok(site::SecurityGroup { state, ..group_to_proto(group) })
 }
 
 /// Reads a group, changes it, and stores it at the version that was read. Without a version in the request, a change

@@ -2,6 +2,7 @@
 
 use super::{
     api_tokens::API_TOKENS,
+    deletions::DELETIONS,
     extension_services::SERVICES,
     infiniband::PARTITIONS,
     public_addresses::{FORMER_ROUTES, PUBLIC_ADDRESSES},
@@ -14,6 +15,7 @@ use crate::writer::{AnyCachedTable, Tx};
 impl Tx {
     pub(crate) const CACHED_TABLES: &[&dyn AnyCachedTable] = &[
         &API_TOKENS,
+        &DELETIONS,
         &FORMER_ROUTES,
         &ITEMS,
         &PARTITIONS,

@@ -9,6 +9,7 @@ mod cached;
 mod canaries;
 mod console_logs;
 mod decision_batches;
+mod deletions;
 mod dpus;
 mod enrolment_tokens;
 mod events;

@@ -1,6 +1,6 @@
 //! Security groups and what they are attached to.
 
-use fleet::SecurityGroup;
+use fleet::{Deletion, SecurityGroup};
 use proto::ConfigVersion;
 
 use crate::{
@@ -93,6 +93,7 @@ impl Tx {
     /// # Errors
     /// [`StoreError::Missing`] if there is none.
     pub async fn remove_security_group(&mut self, name: &str) -> Result<()> {
+        self.remove_deletion(&Deletion::Group(name.to_owned())).await?;
         let done = sqlx::query("DELETE FROM security_groups WHERE name = $1")
             .bind(name)
             .execute(self.changing_group(name))

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeSet, HashMap};
 
-use fleet::{NumberPool, Vpc, VpcDns, VpcId, VpcPrefix, VpcPrefixId};
+use fleet::{Deletion, NumberPool, Vpc, VpcDns, VpcId, VpcPrefix, VpcPrefixId};
 use sqlx::{AssertSqlSafe, any::AnyRow};
 
 use crate::{
@@ -216,6 +216,12 @@ impl Tx {
         rows.iter().map(|row| Row(row).text("owner")).collect()
     }
 
+    /// Gives a VPC another name.
+    pub async fn rename_vpc(&mut self, vpc: VpcId, name: &str) -> Result<()> {
+        let query = sqlx::query("UPDATE vpcs SET name = $1 WHERE id = $2").bind(name).bind(vpc.to_string());
+        query.execute(self.changing_vpc(vpc)).await.map(drop).map_err(taken_or_failed("VPC", name, "renaming a VPC"))
+    }
+
     /// Removes a VPC and releases its numbers. The caller ensures that no DPU uses it.
     ///
     /// # Errors
@@ -226,6 +232,7 @@ impl Tx {
         }
         self.release_numbers(&vpc.id.to_string()).await?;
         self.put_vpc_dns(vpc.id, &VpcDns::default()).await?;
+        self.remove_deletion(&Deletion::Vpc(vpc.id)).await?;
         let id = vpc.id.to_string();
         let statements = [
             "DELETE FROM vpc_holders WHERE vpc_id = $1",

@@ -149,7 +149,8 @@ impl Operations {
         Ok(view(&partition))
     }
 
-    /// Deletes a partition that no instance names. The driver `infiniband` frees its key.
+    /// Deletes a partition that only released instances name, if any. The driver `infiniband` frees its key once no port
+    /// has it.
     pub async fn delete_partition_detailed(
         &self,
         caller: &Caller,
@@ -157,9 +158,7 @@ impl Operations {
     ) -> Result<(), DetailedError> {
         caller.require(Permission::ManageBelongings)?;
         let id = partition_id("id", id)?;
-        self.store.check_pause()?;
-        let (tx, site) = self.changes(caller)?.begin_alone().await?;
-        let mut tx = tx.with_error::<OpError>();
+        let (mut tx, site) = self.begin_alone(caller).await?;
         let mut partition =
             tx.partition(id).await?.filter(|one| caller.sees(&one.tenant)).ok_or_else(|| unknown(id))?;
         let names_it = |instance: &&Instance| {

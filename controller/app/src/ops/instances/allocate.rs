@@ -30,7 +30,7 @@ use store::{StoreError, Tx};
 use types::Timestamp;
 
 use super::{
-    config::{check_config, check_group, scope_config},
+    config::{check_config, scope_config},
     features::check_interfaces_serve,
     os::normalize_os,
     services::{change_services, wanted_services},
@@ -259,7 +259,7 @@ impl Operations {
         self.check_no_server_has(&tenant, &metadata.name)?;
         let id = id.unwrap_or_else(|| InstanceId::at(now));
 
-        check_group(tx, &mut config, &tenant).await?;
+        self.check_group(tx, &mut config, &tenant, None).await?;
         self.admit_infiniband(tx, &mut config, &tenant, &record).await?;
         let services = wanted_services(tx, &config, &tenant, &record).await?;
         let mut vpcs = tx.vpcs_of_prefixes(&requested_prefixes(&network)).await?;

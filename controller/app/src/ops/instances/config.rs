@@ -19,6 +19,7 @@ use crate::{
     ops::{
         bounds::MAX_CONFIG_BYTES,
         caller::Caller,
+        context::Operations,
         detailed_error::{DetailedError, invalid_field},
         error::OpError,
         fields::required_text,
@@ -68,22 +69,30 @@ pub(super) fn scope_config(
     caller.leave_to_operators("config.network.interfaces", has_profile, "choosing a routing profile")
 }
 
-/// Refuses a config that names a security group which its tenant does not have, and gives that its stored name.
-pub(super) async fn check_group(
-    tx: &mut Tx,
-    config: &mut forge::InstanceConfig,
-    tenant: &TenantName,
-) -> Result<(), DetailedError> {
-    if let Some(name) = config.network_security_group_id.as_mut().filter(|name| !name.is_empty())
-        && let Some(group) = group_of(tx, tenant, name).await?
-    {
-        *name = group.name;
-        return Ok(());
-    }
-    check_security_group(tx, config.network_security_group_id.as_deref(), tenant.as_str()).await.map_err(|error| {
-        match error {
-            SecurityGroupError::Unknown { .. } => invalid_field("config.network_security_group_id", error),
-            error => OpError::from(error).into(),
+impl Operations {
+    /// Refuses a config that names a security group which its tenant does not have, and gives that its stored name. A
+    /// group that is being deleted passes only if the instance has it `before`.
+    pub(super) async fn check_group(
+        &self,
+        tx: &mut Tx,
+        config: &mut forge::InstanceConfig,
+        tenant: &TenantName,
+        before: Option<&str>,
+    ) -> Result<(), DetailedError> {
+        const FIELD: &str = "config.network_security_group_id";
+        if let Some(name) = config.network_security_group_id.as_mut().filter(|name| !name.is_empty())
+            && let Some(group) = group_of(tx, tenant, name).await?
+        {
+            *name = group.name;
+            if before != Some(name.as_str()) {
+                self.check_group_stays(name).map_err(|error| error.about(FIELD))?;
+            }
+            return Ok(());
         }
-    })
+        let checked = check_security_group(tx, config.network_security_group_id.as_deref(), tenant.as_str()).await;
+        checked.map_err(|error| match error {
+            SecurityGroupError::Unknown { .. } => invalid_field(FIELD, error),
+            error => OpError::from(error).into(),
+        })
+    }
 }

@@ -221,7 +221,8 @@ fn stored_bytes(site: &SiteCache, id: InstanceId) -> Option<usize> {
 fn named(site: &SiteCache, caller: &Caller, name: &str) -> Result<Option<InstanceId>, OpError> {
     let hosts = rented_hosts(site, caller, &TenantFilter::All);
     let all = hosts.iter().filter_map(|record| record.instance.as_ref());
-    let fitting = Vec::from_iter(all.filter(|one| !name.is_empty() && one.metadata.name == name));
+    let mut fitting = Vec::from_iter(all.filter(|one| !name.is_empty() && one.metadata.name == name));
+    fleet::leave_out_succeeded(&mut fitting, |one| (&one.tenant, one.deletion_requested_at.is_some()));
     let describe = |one: &&Instance| (one.id.to_string(), format!("of {}", one.tenant));
     Ok(fleet::AmbiguousName::check(name, "instance", fitting, describe)?.map(|one| one.id))
 }

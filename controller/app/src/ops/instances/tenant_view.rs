@@ -11,6 +11,7 @@ use types::Timestamp;
 
 use super::{
     actual_status::{actual_status, terminated_status},
+    held_release::is_release_held,
     install_view::installation_details,
     interface_view::interface_statuses,
 };
@@ -48,7 +49,11 @@ pub(super) fn tenant_view(
         add_detail(&mut details, &trouble);
     }
     let rules = queries.rules().of(record);
-    let conditions = Condition::all_of(record, &rules, Timestamp::now());
+    let now = Timestamp::now();
+    let mut conditions = Condition::all_of(record, &rules, now);
+    if is_release_held(record, queries, now) {
+        conditions.push(Condition::ReleaseHeld);
+    }
     for condition in &conditions {
         add_detail(&mut details, condition.details());
     }

@@ -26,7 +26,7 @@ use store::Tx;
 use types::Timestamp;
 
 use super::{
-    config::{check_config, check_group, scope_config},
+    config::{check_config, scope_config},
     features::check_interfaces_serve,
     lookup::known_instance,
     os::{follow_update, keep_unsent_os, normalize_os},
@@ -270,7 +270,7 @@ impl Operations {
         keep_unsent_os(config, instance);
         normalize_os(config, Some(&instance.config))?;
         self.check_fulfilled(config, Some(&instance.config))?;
-        check_group(tx, config, tenant).await?;
+        self.check_group(tx, config, tenant, instance.own_group()).await?;
         if config.infiniband != instance.config.infiniband {
             let record = tx.host_record(&instance.host).await?;
             self.admit_infiniband(tx, config, tenant, &record).await?;

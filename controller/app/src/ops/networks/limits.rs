@@ -30,6 +30,9 @@ impl Operations {
     ) -> Result<Vec<DesiredInterface>, DetailedError> {
         let site = self.active_network()?;
         let wanted = desired_interfaces(&site, network, vpcs, tenant.as_str(), host).map_err(invalid_interfaces)?;
+        for vpc in vpcs.iter().filter(|vpc| in_use.iter().all(|port| port.vpc != vpc.id)) {
+            self.check_vpc_stays(vpc).map_err(|error| error.about("config.network.interfaces"))?;
+        }
         if let Some(target) = self.rollouts.fleet.view().and_then(|view| view.target.clone()) {
             let shared = shared_vnis(&target.network, &Vec::from_iter(wanted.iter().cloned().enumerate()), vpcs);
             if !shared.is_empty() {

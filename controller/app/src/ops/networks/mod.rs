@@ -1,7 +1,9 @@
 //! Tenants' networks on Ethernet: VPCs, security groups, addresses, and who reaches whom.
 
 mod addresses;
+pub(super) mod deletion;
 pub(super) mod limits;
+mod name_reuse;
 mod precount;
 mod public_ports;
 mod reach;

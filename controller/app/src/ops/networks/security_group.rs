@@ -1,22 +1,20 @@
-//! Stores, finds, deletes and attaches security groups.
+//! Stores, finds and attaches security groups.
 
-use fleet::{SecurityGroup, Used, network::parse_rules};
+use fleet::{SecurityGroup, network::parse_rules};
 use proto::{ConfigVersion, site};
 use store::{StoreError, Tx};
 use types::Timestamp;
 
-use super::{limits::overflow_error, precount::Precount, vpc::known_vpc};
+use super::{limits::overflow_error, name_reuse::make_way_for_group, precount::Precount, vpc::known_vpc};
 use crate::{
-    network::{SecurityGroupError, attach_security_group, delete_security_group, put_security_group},
+    network::{attach_security_group, put_security_group},
     ops::{
         caller::{Caller, Permission},
         context::Operations,
         detailed_error::{DetailedError, invalid_field, name_taken},
         error::OpError,
         fields::{check_name, check_version_of_change, required_tenant},
-        in_use::refusal_by_users,
         paging::Page,
-        reason::Reason,
         tenant_name::{ScopedName, TenantFilter, TenantName},
     },
 };
@@ -35,7 +33,7 @@ impl Operations {
             .iter()
             .filter_map(|name| networks.group(name))
             .find(|it| caller.sees(&it.tenant));
-        found.map(|group| shown(caller, group.clone())).ok_or_else(|| missing(name))
+        found.map(|group| shown(caller, group.clone())).ok_or_else(|| missing_group(name))
     }
 
     /// A page of the groups by name, with the token of the next.
@@ -73,8 +71,21 @@ impl Operations {
         let (mut tx, site) = self.begin_counting(caller).await?;
         self.check_group_bounds(caller, &site, &group)?;
         self.admit_tenant(&mut tx, caller, &group.tenant).await?;
-        match group_of(&mut tx, &tenant, &group.name).await? {
-            Some(known) if caller.only_creates() => return Err(name_taken("a security group", &known.name)),
+        let mut known = group_of(&mut tx, &tenant, &group.name).await?;
+        let former = known.clone().filter(|known| site.is_deleting_group(&known.name));
+        if let Some(former) = &former
+            && make_way_for_group(&mut tx, &site, caller, former).await?
+        {
+            // A request with a version is a change of the former group.
+            if !sent_version.is_empty() {
+                self.check_group_stays(&former.name)?;
+            }
+            known = None;
+        }
+        match known {
+            Some(known) if caller.only_creates() && former.is_none() => {
+                return Err(name_taken("a security group", &known.name));
+            }
             Some(known) => {
                 let is_change = group.rules != known.rules || group.stateful_egress != known.stateful_egress;
                 check_version_of_change(&sent_version, known.version, is_change)?;
@@ -108,7 +119,7 @@ impl Operations {
         let tenant = TenantName::new(&group.tenant);
         let own_group = |name: String| cache.networks().group(&name).filter(|it| tenant.is(&it.tenant)).cloned();
         let known = ScopedName { name: &group.name, tenant: &tenant }.candidates().into_iter().find_map(own_group);
-        let Some(known) = known else { return Ok(None) };
+        let Some(known) = known.filter(|known| !cache.is_deleting_group(&known.name)) else { return Ok(None) };
         if caller.only_creates() {
             return Err(name_taken("a security group", &known.name));
         }
@@ -117,22 +128,6 @@ impl Operations {
         let Some(site) = self.rollouts.network() else { return Ok(None) };
         let changed = SecurityGroup { name: known.name, ..group.clone() };
         Precount::of_group(site, &cache, changed).map(Some).map_err(|overflow| overflow_error("rules", overflow))
-    }
-
-    /// Deletes a group that nothing uses.
-    pub async fn delete_security_group(&self, caller: &Caller, name: &str) -> Result<(), OpError> {
-        caller.require(Permission::ManageBelongings)?;
-        let mut tx = self.begin(caller).await?;
-        let name = &match caller.tenant() {
-            Some(tenant) => group_of(&mut tx, &TenantName::new(tenant), name).await?.ok_or_else(|| missing(name))?.name,
-            None => name.to_owned(),
-        };
-        let owner = tx.security_group(name).await?.map(|group| group.tenant).unwrap_or_default();
-        if let Err(error) = delete_security_group(&mut tx, name).await {
-            return Err(deletion_refusal(&mut tx, caller, name, error).await?);
-        }
-        tx.describe_for(&owner, format!("deleted security group {name}"));
-        tx.commit().await
     }
 
     /// Attaches a group to a VPC, or detaches the one that it has.
@@ -150,6 +145,10 @@ impl Operations {
             None => None,
         };
         let group = stored.as_ref().map(|stored| stored.name.as_str()).or(group);
+        self.check_vpc_stays(vpc)?;
+        if let Some(group) = group.filter(|group| vpc.security_group.as_deref() != Some(group)) {
+            self.check_group_stays(group).map_err(|error| error.about("group"))?;
+        }
 
         let attached = attach_security_group(&mut tx, vpc, group, Timestamp::now()).await;
         attached.map_err(|error| OpError::from(error).about("group"))?;
@@ -180,30 +179,11 @@ pub(in crate::ops) async fn group_of(
     Ok(None)
 }
 
-/// Says why a group cannot be deleted, and by its reason whether waiting helps.
-async fn deletion_refusal(
-    tx: &mut Tx,
-    caller: &Caller,
-    name: &str,
-    error: SecurityGroupError,
-) -> Result<OpError, StoreError> {
-    if !matches!(error, SecurityGroupError::InUse { .. }) {
-        return Ok(error.into());
-    }
-    if tx.vpcs_with_group(name).await?.is_empty() {
-        let users = tx.instances_using(Used::Group(name)).await?;
-        if let Some(refusal) = refusal_by_users(caller, &format!("security group `{name}` is that of"), &users) {
-            return Ok(refusal);
-        }
-    }
-    Ok(OpError::from(error).because(Reason::InUse))
-}
-
 fn shown(caller: &Caller, group: SecurityGroup) -> SecurityGroup {
     SecurityGroup { name: caller.shown(&group.name).to_owned(), ..group }
 }
 
-fn missing(name: &str) -> OpError {
+pub(super) fn missing_group(name: &str) -> OpError {
     StoreError::missing("security group", name.escape_default()).into()
 }
 

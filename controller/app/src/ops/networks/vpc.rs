@@ -1,25 +1,23 @@
-//! Creates, finds, deletes and peers VPCs, and adds and deletes their segments.
+//! Creates, finds and peers VPCs, and adds and deletes their segments.
 
 use fleet::{
-    Networks, SiteCache, Used, Virtualization, Vpc, VpcDns, VpcId, VpcPrefix,
-    network::{Holder, parse_domain, parse_nameservers},
+    Networks, SiteCache, Virtualization, Vpc, VpcDns, VpcId, VpcPrefix,
+    network::{Holder, overlap, parse_domain, parse_nameservers},
 };
 use ipnet::IpNet;
 use proto::site;
 use store::{StoreError, Tx};
 use types::Timestamp;
 
+use super::name_reuse::free_name_of_vpc;
 use crate::{
-    network::{
-        VpcError, create_segment, delete_segment, delete_vpc, free_prefix, peer_vpcs, plan_vpc, set_source_check,
-    },
+    network::{VpcError, create_segment, delete_segment, free_prefix, peer_vpcs, plan_vpc, set_source_check},
     ops::{
         caller::{Caller, Permission},
         context::Operations,
         detailed_error::{DetailedError, field_error, invalid_field, name_taken},
         error::OpError,
         fields::{check_name, required_tenant},
-        in_use::refusal_by_users,
         keyed_id::KeyedId,
         paging::Page,
         reason::Reason,
@@ -116,11 +114,16 @@ impl Operations {
             return Ok(earlier);
         }
         check_prefixes_of_tenant(&cache, caller, tenant.as_str(), prefixes.len())?;
+        let being_deleted = prefixes_being_deleted(&cache, tenant);
+        check_not_being_deleted(&prefixes, &being_deleted)?;
         let holder = Holder::vpc(&name, tenant.as_str(), virtualization);
         let of_site = self.own_claims(&mut tx, &cache).await?;
         if prefixes.is_empty() {
             let is_usable = |prefix| of_site.leaves_free(prefix, &holder);
-            let found = free_prefix(&mut tx, site, virtualization, &blocks, is_usable).await?;
+            let found = free_prefix(&mut tx, site, virtualization, &blocks, is_usable).await.map_err(OpError::from)?;
+            if found.is_none() {
+                check_not_being_deleted(&blocks, &being_deleted)?;
+            }
             prefixes.push(found.ok_or_else(|| match blocks.iter().any(|block| block.addr().is_ipv4()) {
                 true => {
                     field_error(OpError::Exhausted, "prefixes", "the tenant's blocks have no free /24: give a prefix")
@@ -189,6 +192,10 @@ impl Operations {
         if caller.tenant().is_some() && is_peered != request.end {
             return Ok(tx.confirm().await?);
         }
+        if !request.end {
+            self.check_vpc_stays(one)?;
+            self.check_vpc_stays(other).map_err(|error| error.about("peer"))?;
+        }
         let peered = peer_vpcs(&mut tx, one, other, !request.end, Timestamp::now()).await;
         peered.map_err(|error| OpError::from(error).about("peer"))?;
         // What separates tenants is never refused.
@@ -215,18 +222,6 @@ impl Operations {
         tx.commit_if_changed().await
     }
 
-    /// Deletes a VPC that nothing uses.
-    pub async fn delete_vpc(&self, caller: &Caller, id_or_name: &str) -> Result<(), OpError> {
-        caller.require(Permission::ManageBelongings)?;
-        let mut tx = self.begin(caller).await?;
-        let vpc = &known_vpc(&mut tx, caller, id_or_name).await?;
-        if let Err(error) = delete_vpc(&mut tx, vpc).await {
-            return Err(deletion_refusal(&mut tx, caller, vpc, error).await?);
-        }
-        tx.describe_for(&vpc.tenant, format!("deleted VPC {}", vpc.name));
-        tx.commit().await
-    }
-
     /// Adds a segment to a VPC.
     pub async fn create_segment_detailed(
         &self,
@@ -244,6 +239,7 @@ impl Operations {
         };
         let (mut tx, cache) = self.begin_counting(caller).await?;
         let vpc = known_vpc(&mut tx, caller, &request.vpc).await?;
+        self.check_vpc_stays(&vpc)?;
         check_may_grow(&mut tx, &cache, caller, &vpc, &prefixes, 1).await?;
         let created = create_segment(&mut tx, site, &vpc, name, nets, Timestamp::now()).await;
         let segment = created.map_err(|error| match error {
@@ -307,6 +303,21 @@ impl Operations {
     }
 }
 
+fn prefixes_being_deleted(cache: &SiteCache, tenant: &TenantName) -> Vec<IpNet> {
+    let networks = cache.networks();
+    let vpcs = networks.vpcs().filter(|vpc| tenant.is(&vpc.tenant) && cache.is_deleting_vpc(vpc.id));
+    vpcs.flat_map(|vpc| &vpc.prefixes).flat_map(VpcPrefix::nets).collect()
+}
+
+/// Tells a tenant that wants the prefix of a VPC that it has deleted why it has to wait.
+fn check_not_being_deleted(wanted: &[IpNet], being_deleted: &[IpNet]) -> Result<(), DetailedError> {
+    let Some(prefix) = being_deleted.iter().find(|held| wanted.iter().any(|net| overlap(net, held))) else {
+        return Ok(());
+    };
+    let why = format!("{prefix} belongs to a VPC that is being deleted: try again later, or take another prefix");
+    Err(field_error(OpError::FailedPrecondition, "prefixes", why).because(Reason::TryAgain))
+}
+
 /// Refuses `more` prefixes, or at least one, for a tenant that would have too many.
 fn check_prefixes_of_tenant(cache: &SiteCache, caller: &Caller, tenant: &str, more: usize) -> Result<(), OpError> {
     let has =
@@ -358,7 +369,7 @@ pub(super) fn parse_prefixes(field: &str, texts: &[String]) -> Result<Vec<IpNet>
 }
 
 /// A refusal without the names of other tenants' VPCs, hosts and DPUs, if the caller is bound to a tenant.
-fn told(caller: &Caller, error: VpcError) -> OpError {
+pub(super) fn told(caller: &Caller, error: VpcError) -> OpError {
     let busy = |why: &str| OpError::FailedPrecondition(format!("the VPC {why}"));
     match error {
         _ if caller.tenant().is_none() => error.into(),
@@ -389,34 +400,6 @@ fn told_of_claim(caller: &Caller, error: OpError) -> DetailedError {
 
 fn prefix_in_use() -> DetailedError {
     field_error(OpError::AlreadyExists, "prefixes", "one of them is in use")
-}
-
-/// Says why a VPC cannot be deleted, and by its reason whether waiting helps.
-async fn deletion_refusal(tx: &mut Tx, caller: &Caller, vpc: &Vpc, error: VpcError) -> Result<OpError, StoreError> {
-    let reason = match error {
-        VpcError::InUse { .. } => {
-            let mut users = tx.instances_using(Used::Vpc(vpc.id)).await?;
-            // An instance that moves to another VPC leaves this one by itself.
-            users.retain(|user| user.target_interfaces().iter().any(|interface| interface.vpc == vpc.id));
-            match refusal_by_users(caller, &format!("VPC `{}` is used by", vpc.name), &users) {
-                Some(refusal) => return Ok(refusal),
-                None => Reason::TryAgain,
-            }
-        }
-        VpcError::Held { .. } => {
-            // Only an operator frees the addresses of an instance that the site has forgotten.
-            let forgotten = tx.forgotten_addresses().await?;
-            let mut nets = vpc.prefixes.iter().flat_map(VpcPrefix::nets);
-            if nets.any(|net| forgotten.iter().any(|held| net.contains(&held.address))) {
-                Reason::InUse
-            } else {
-                Reason::TryAgain
-            }
-        }
-        VpcError::Peered { .. } => Reason::InUse,
-        _ => return Ok(told(caller, error)),
-    };
-    Ok(told(caller, error).because(reason))
 }
 
 /// Returns the other VPC of a request about a peering. A tenant ends a peering by the peer's id, whoever owns that.
@@ -466,6 +449,7 @@ async fn check_name_or_repeat(
         }
     }
     match namesake {
+        Some(vpc) if cache.is_deleting_vpc(vpc.id) => Ok(free_name_of_vpc(tx, &vpc).await.map(|()| None)?),
         // The store refuses an operator's equal name itself.
         Some(vpc) if caller.tenant().is_some() || vpc.name != name => Err(name_taken("a VPC", &vpc.name)),
         _ => Ok(None),

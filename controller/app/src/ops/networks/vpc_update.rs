@@ -31,6 +31,7 @@ impl Operations {
         let site = &*self.active_network()?;
         let (mut tx, cache) = self.begin_counting(caller).await?;
         let vpc = known_vpc(&mut tx, caller, &request.vpc).await?;
+        self.check_vpc_stays(&vpc)?;
         let mut changes = Vec::new();
 
         prefixes.retain(|prefix| !vpc.live_prefixes().flat_map(VpcPrefix::nets).any(|own| own == *prefix));

@@ -41,7 +41,9 @@ impl<'a> Viewer<'a> {
         let record = self.host_of(public);
         let instance = record.as_ref().and_then(|record| record.instance.as_ref());
         let of_server = record.as_ref().and_then(|record| self.trouble_of_server(public, record));
-        let (state, details) = match of_server.or_else(|| self.trouble_of_former_server(public)) {
+        let of_former_server = self.trouble_of_former_server(public);
+        let awaits_former_server = of_server.is_none() && of_former_server.is_some();
+        let (state, details) = match of_server.or(of_former_server) {
             Some(Trouble::Pending(details)) => ("pending", details),
             Some(Trouble::Failed(details)) => ("failed", details),
             None if instance.is_some() => ("attached", String::new()),
@@ -56,6 +58,7 @@ impl<'a> Viewer<'a> {
             server_id: instance.map(|instance| instance.id.to_string()).unwrap_or_default(),
             state: state.to_owned(),
             details,
+            awaits_former_server,
             created_at: public.created_at.to_string(),
         }
     }

@@ -47,7 +47,7 @@ use crate::ops::{
     tenant_name::TenantName,
     tenants::{
         accounts::{check_quota, check_tenant_exists},
-        capacity::{count_of, hosts_of},
+        capacity::hosts_of,
     },
 };
 
@@ -162,7 +162,7 @@ impl Operations {
         template.metadata.get_or_insert_default().labels.push(new_label(REQUEST_DIGEST, &digest));
         self.check_template(cache, caller, &template, names.len()).map_err(with_server_field)?;
         if let Some(record) = cache.tenants.get(tenant.as_str()).pop() {
-            let rented = count_of(cache, tenant, instance_type);
+            let rented = self.count_of(cache, tenant, instance_type);
             check_quota(&record, instance_type, rented, names.len())?;
         }
 

@@ -35,7 +35,7 @@ pub(super) fn with_server_field(refusal: DetailedError) -> DetailedError {
         error if error.is_because(Reason::InUse) => {
             field_error(OpError::FailedPrecondition, server_field, &fault.why).because(Reason::InUse)
         }
-        _ => refusal,
+        _ => DetailedError::from(OpError::from(refusal)).about(server_field),
     }
 }
 

@@ -15,10 +15,10 @@
 //!    and their messages, know of no others.
 //! 2. Match by id if the text is an id, and by name otherwise.
 //! 3. Refuse a name under which some tenant has created several servers, unless that tenant has a match too.
-//! 4. If all matches are one tenant's, prefer those that are not being released, since a name can be reused at once.
+//! 4. Leave out a server that is being released if its tenant has given the name to another.
 //! 5. Refuse unless exactly one match is left.
 
-use fleet::{AmbiguousName, Instance, InstanceId, SiteCache};
+use fleet::{AmbiguousName, Instance, InstanceId, SiteCache, leave_out_succeeded};
 
 use super::labels::{REQUEST_NAME, label};
 use crate::ops::{
@@ -48,10 +48,7 @@ pub(in crate::ops) fn find_server(
         check_not_name_of_several(id_or_name, &visible, &matches)?;
     }
 
-    let is_one_tenant = matches.iter().all(|instance| instance.tenant == matches[0].tenant);
-    if is_one_tenant && matches.iter().any(|instance| instance.deletion_requested_at.is_none()) {
-        matches.retain(|instance| instance.deletion_requested_at.is_none());
-    }
+    leave_out_succeeded(&mut matches, |instance| (&instance.tenant, instance.deletion_requested_at.is_some()));
 
     let describe = |instance: &&Instance| (instance.id.to_string(), format!("of {}", instance.tenant));
     match AmbiguousName::check(id_or_name, "server", matches, describe).map_err(OpError::from)? {

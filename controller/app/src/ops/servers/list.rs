@@ -137,14 +137,16 @@ fn is_wait_over(wait_for: &str, servers: &[Server]) -> Result<bool, DetailedErro
     if wait_for.is_empty() {
         return Ok(true);
     }
-    let is_reached = servers.iter().all(|server| server.state == wait_for);
     // Released servers leave the list, also those that have failed. So an empty list is what this wait is for.
     if wait_for == "terminated" {
-        return Ok(is_reached);
+        return Ok(servers.iter().all(|server| server.state == wait_for));
     }
     if servers.is_empty() {
         return Err(field_error(OpError::NotFound, "wait_for", "no server matches the request"));
     }
+    // A released server never reaches another state, so it must not hold up the wait for its successor.
+    let is_settled = |server: &Server| server.state == wait_for || server.state == "terminating";
+    let is_reached = servers.iter().all(is_settled) && servers.iter().any(|server| server.state == wait_for);
     Ok(is_reached || servers.iter().any(|server| server.state == "failed"))
 }
 

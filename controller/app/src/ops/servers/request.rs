@@ -171,7 +171,8 @@ fn resolve_network(
     vpc_name: &str,
 ) -> Result<forge::InstanceNetworkConfig, DetailedError> {
     let networks = cache.networks();
-    let own_vpcs: Vec<&Vpc> = networks.vpcs().filter(|vpc| tenant.is(&vpc.tenant)).collect();
+    let own_vpcs: Vec<&Vpc> =
+        networks.vpcs().filter(|vpc| tenant.is(&vpc.tenant) && !cache.is_deleting_vpc(vpc.id)).collect();
     let found = if vpc_name.is_empty() && own_vpcs.len() == 1 {
         own_vpcs.first().copied()
     } else {

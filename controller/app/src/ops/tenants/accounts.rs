@@ -11,7 +11,7 @@ use proto::tenants;
 use store::Tx;
 use types::Timestamp;
 
-use super::capacity::{hosts_of, type_of};
+use super::capacity::{count_for_quota, hosts_of, type_of};
 use crate::ops::{
     caller::{Caller, Permission},
     claims::OwnClaims,
@@ -200,7 +200,7 @@ impl Operations {
             };
             if tenant.limit(instance_type).is_some() {
                 let all = tx.instances_using(Used::Tenant(name)).await?;
-                let has = all.iter().filter(|one| type_of(one) == instance_type).count();
+                let has = count_for_quota(all.iter(), instance_type, self.settings.max_unfinished_releases());
                 check_quota(&tenant, instance_type, has.saturating_sub(count), count)?;
             }
         }

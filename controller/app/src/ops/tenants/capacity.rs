@@ -50,8 +50,8 @@ impl Operations {
             && let Some(tenant) = site.tenants.get(name.as_str()).pop()
         {
             for one in &mut types {
-                let has = u32::try_from(count_of(&site, &name, &one.name)).unwrap_or(u32::MAX);
-                one.quota_left = tenant.limit(&one.name).map(|limit| limit.saturating_sub(has));
+                let has = || u32::try_from(self.count_of(&site, &name, &one.name)).unwrap_or(u32::MAX);
+                one.quota_left = tenant.limit(&one.name).map(|limit| limit.saturating_sub(has()));
             }
         }
         Ok(types)
@@ -101,6 +101,13 @@ impl Operations {
         counted
     }
 
+    /// Returns how many hosts of a type count against a tenant's quota.
+    pub(in crate::ops) fn count_of(&self, site: &SiteCache, tenant: &TenantName, instance_type: &str) -> usize {
+        let hosts = hosts_of(site, tenant);
+        let instances = hosts.iter().filter_map(|record| record.instance.as_ref());
+        count_for_quota(instances, instance_type, self.settings.max_unfinished_releases())
+    }
+
     /// Whether a tenant can get a host as a server now.
     pub(in crate::ops) fn is_free(&self, site: &SiteCache, stored: &HostRecord, tenant: &str) -> bool {
         let is_free = |record| self.queries.availability_for(&record, tenant, false) == Availability::Free;
@@ -141,7 +148,15 @@ pub(in crate::ops) fn rented_hosts(site: &SiteCache, caller: &Caller, asked: &Te
     }
 }
 
-/// How many hosts of a type a tenant has, including those that it is releasing.
-pub(in crate::ops) fn count_of(site: &SiteCache, tenant: &TenantName, instance_type: &str) -> usize {
-    site.rented_by(tenant.as_str()).hosts.get(instance_type).map_or(0, |hosts| *hosts as usize)
+/// Returns how many of one tenant's instances count against its quota of a type. Its oldest releases do not, up to
+/// `max_unfinished_releases`: without a limit, a tenant could take the site's hosts faster than they are wiped.
+pub(in crate::ops) fn count_for_quota<'a>(
+    instances: impl Iterator<Item = &'a Instance>,
+    instance_type: &str,
+    max_unfinished_releases: usize,
+) -> usize {
+    let (mut released, kept): (Vec<_>, Vec<_>) = instances.partition(|one| one.deletion_requested_at.is_some());
+    released.sort_by_key(|one| (one.deletion_requested_at, one.id));
+    let counted = released.into_iter().skip(max_unfinished_releases).chain(kept);
+    counted.filter(|one| type_of(one) == instance_type).count()
 }

@@ -32,6 +32,7 @@ pub(super) async fn create_vpc(
 async fn whole_vpc(service: &SiteService, caller: &Caller, vpc: Vpc, peers: Vec<String>) -> Result<site::Vpc, OpError> {
     let mut shown = peered_vpc_to_proto((vpc.clone(), peers));
     shown.foreign_peers = service.ops.foreign_peers(caller, &vpc).await?;
+    service.ops.vpc_state(&vpc).await?.clone_into(&mut shown.state);
     service.ops.show_vpc_dns(&vpc, &mut shown).await?;
     Ok(shown)
 }

@@ -6,9 +6,9 @@ use tonic::Request;
 
 use super::convert::{SiteResult, reasoned, respond};
 use crate::api::{
-    call::{Callers as _, warned},
+    call::{Callers as _, site_status, warned},
     site::{
-        security_groups::{group_to_proto, update_group},
+        security_groups::{group_to_proto, shown_group, update_group},
         service::SiteService,
     },
 };
@@ -37,9 +37,13 @@ pub(super) async fn list_security_groups(
 ) -> SiteResult<site::ListSecurityGroupsResponse> {
     let (caller, request) = service.split(request);
     let page = Page::new("security-groups", &request.page_token, request.page_size);
-    respond(service.ops.security_groups(&caller, &request.tenant, page).await.map(|(groups, next_page_token)| {
-        site::ListSecurityGroupsResponse { groups: groups.into_iter().map(group_to_proto).collect(), next_page_token }
-    }))
+    let (listed, next_page_token) =
+        service.ops.security_groups(&caller, &request.tenant, page).await.map_err(site_status)?;
+    let mut groups = Vec::new();
+    for group in listed {
+        groups.push(shown_group(&service.ops, group).await.map_err(site_status)?);
+    }
+    respond(Ok(site::ListSecurityGroupsResponse { groups, next_page_token }))
 }
 
 pub(super) async fn get_security_group(
@@ -47,7 +51,8 @@ pub(super) async fn get_security_group(
     request: Request<site::SecurityGroupRef>,
 ) -> SiteResult<site::SecurityGroup> {
     let (caller, request) = service.split(request);
-    respond(service.ops.security_group(&caller, &request.name).await.map(group_to_proto))
+    let group = service.ops.security_group(&caller, &request.name).await.map_err(site_status)?;
+    respond(shown_group(&service.ops, group).await)
 }
 
 pub(super) async fn delete_security_group(
@@ -55,6 +60,9 @@ pub(super) async fn delete_security_group(
     request: Request<site::DeleteSecurityGroupRequest>,
 ) -> SiteResult<()> {
     let (caller, request) = service.split(request);
+    if request.when_unused {
+        return respond(service.ops.delete_security_group_when_unused(&caller, &request.name).await);
+    }
     respond(service.ops.delete_security_group(&caller, &request.name).await)
 }
 

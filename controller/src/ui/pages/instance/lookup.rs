@@ -20,6 +20,10 @@ pub(super) async fn find(cache: &SiteCache, text: &str) -> Result<Arc<HostRecord
             fitting.push(((instance.id.to_string(), words), record));
         }
     }
+    fleet::leave_out_succeeded(&mut fitting, |(_, record)| match &record.instance {
+        Some(instance) if record.host.name != wanted => (&instance.tenant, instance.deletion_requested_at.is_some()),
+        _ => ("", false),
+    });
     let found = AmbiguousName::check(text, "instance", fitting, |(described, _)| described.clone());
     found.map_err(|several| Status::invalid_argument(several.to_string()))?.map(|(_, host)| host).ok_or_else(missing)
 }

@@ -1,5 +1,6 @@
 //! One security group, with its rules.
 
+use app::ops::network_state;
 use maud::{Markup, html};
 use proto::site::{SecurityGroup, SecurityRule};
 use serde::Serialize;
@@ -26,7 +27,8 @@ pub(in crate::ui::pages) async fn load(sources: &PageSources, name: &str) -> Res
     let cache = sources.view().await?;
     let group = cache.networks().group(name).cloned();
     let group = group.ok_or_else(|| Status::not_found(format!("There is no security group `{name:.80}`.")))?;
-    Ok(GroupPage { group: group_to_proto(group) })
+    let state = network_state(cache.is_deleting_group(name)).to_owned();
+    Ok(GroupPage { group: SecurityGroup { state, ..group_to_proto(group) } })
 }
 
 impl View for GroupPage {
@@ -39,12 +41,17 @@ impl View for GroupPage {
             section {
                 dl {
                     dt { "Tenant" } dd { (tenant_link(&self.group.tenant_organization_id)) }
-                    dt { "Used by" } dd { (users_links(&self.group.name)) }
+                    dt { "Used by" } dd { (users_links(&self.group.name)) (state_badge(&self.group.state)) }
                 }
             }
             section { h2 { "Rules" } (rules_table(&self.group)) }
         }
     }
+}
+
+/// Marks a VPC or a group that is being deleted.
+pub(super) fn state_badge(state: &str) -> Markup {
+    html! { @if state == network_state(true) { " " (badge("late", state)) } }
 }
 
 /// Links to the VPCs and to the instances that have a group.

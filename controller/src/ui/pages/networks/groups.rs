@@ -1,12 +1,13 @@
 //! The list of security groups.
 
+use app::ops::network_state;
 use fleet::SecurityGroup;
 use maud::{Markup, html};
 use serde::Serialize;
 use tonic::Status;
 use types::Timestamp;
 
-use super::group::users_links;
+use super::group::{state_badge, users_links};
 use crate::ui::{
     list::{Layout, List, Row},
     order::{Columns, Order},
@@ -22,6 +23,7 @@ pub(in crate::ui::pages) struct ListedGroup {
     name: String,
     tenant: String,
     rules: usize,
+    state: &'static str,
 }
 
 pub(in crate::ui::pages) async fn load(sources: &PageSources, filters: Filters) -> Result<List<ListedGroup>, Status> {
@@ -30,6 +32,7 @@ pub(in crate::ui::pages) async fn load(sources: &PageSources, filters: Filters) 
         name: group.name.clone(),
         tenant: group.tenant.clone(),
         rules: group.rules.len(),
+        state: network_state(cache.is_deleting_group(&group.name)),
     };
     let mut all: Vec<_> = cache.networks().groups().map(listed).collect();
     all.retain(|group| filters.is_in("name", &group.name) && filters.allows("tenant", &group.tenant));
@@ -54,7 +57,7 @@ impl Row for ListedGroup {
 
     fn cells(&self, _: Timestamp) -> Markup {
         html! {
-            td { (group_link(&self.name)) }
+            td { (group_link(&self.name)) (state_badge(self.state)) }
             td { (tenant_link(&self.tenant)) }
             td.number { (self.rules) }
             td { (users_links(&self.name)) }

@@ -6,7 +6,10 @@ use serde::Serialize;
 use tonic::Status;
 use types::Timestamp;
 
-use super::{group::rules_table, vpcs::ListedVpc};
+use super::{
+    group::{rules_table, state_badge},
+    vpcs::ListedVpc,
+};
 use crate::{
     api::site::group_to_proto,
     ui::{
@@ -57,7 +60,7 @@ impl View for VpcPage {
                     dt { "Virtualization" } dd { (vpc.virtualization) ", VNI " (vpc.vni) }
                     @if !vpc.routing_profile.is_empty() { dt { "Routing profile" } dd { (vpc.routing_profile) } }
                     dt { "Source check" } dd { (if vpc.source_check { "on" } else { "off" }) }
-                    dt { "Id" } dd { code { (vpc.id) } }
+                    dt { "Id" } dd { code { (vpc.id) } (state_badge(&vpc.state)) }
                 }
             }
             section {

@@ -1,5 +1,6 @@
 //! The list of VPCs, with their security groups and peers.
 
+use app::ops::network_state;
 use fleet::{SiteCache, Used, VpcId};
 use maud::{Markup, html};
 use proto::site::Vpc;
@@ -7,6 +8,7 @@ use serde::Serialize;
 use tonic::Status;
 use types::Timestamp;
 
+use super::group::state_badge;
 use crate::{
     api::site::vpc_to_proto,
     ui::{
@@ -38,6 +40,7 @@ impl ListedVpc {
         let instances = instances.filter(|instance| instance.interfaces.iter().any(|port| port.vpc == id)).count();
         let networks = cache.networks();
         let mut vpc = vpc_to_proto(networks.vpc(id)?.clone(), &networks);
+        network_state(cache.is_deleting_vpc(id)).clone_into(&mut vpc.state);
         vpc.peers.sort_by_cached_key(|peer| natural_key(peer));
         Some(Self { vpc, instances })
     }
@@ -85,7 +88,7 @@ impl Row for ListedVpc {
     fn cells(&self, _: Timestamp) -> Markup {
         let vpc = &self.vpc;
         html! {
-            td { (vpc_link(&vpc.name)) }
+            td { (vpc_link(&vpc.name)) (state_badge(&vpc.state)) }
             td { (tenant_link(&vpc.tenant_organization_id)) }
             td { (clipped(&self.prefixes(), 120)) }
             td.number { (vpc.vni) }
