@@ -32,6 +32,7 @@ fn main() -> Result<(), Box<dyn Error>> {
             "site.CreatedApiToken",
             "site.CreatedToken",
             "site.RolloutRequest",
+            "tenants.InstallOptions",
         ])
         .field_attribute("forge.InstancePhoneHomeLastContactResponse.timestamp", "#[serde(skip)]")
         .compile_well_known_types(false)

@@ -174,6 +174,14 @@ impl std::fmt::Debug for forge::DiskImage {
     }
 }
 
+/// Omits the URL and the script, which can hold credentials.
+#[cfg(feature = "messages")]
+impl std::fmt::Debug for tenants::InstallOptions {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("InstallOptions").field("sha256", &self.sha256).finish_non_exhaustive()
+    }
+}
+
 /// Omits the token, which must not be logged.
 #[cfg(feature = "messages")]
 impl std::fmt::Debug for site::CreatedToken {

@@ -268,6 +268,16 @@ impl Controller {
         self.site.get_caller(()).await.map(tonic::Response::into_inner).unwrap_or_default()
     }
 
+    /// Refuses a controller that would ignore the newer fields of a request about servers, and so do something else.
+    pub(crate) async fn require_server_options(&mut self) -> Result<(), Failure> {
+        if self.site.get_caller(()).await.map_err(self.failure())?.get_ref().reads_server_options {
+            return Ok(());
+        }
+        Err(Failure::Refused(
+            "the controller is too old for these options: use the `sitectl` of its release".to_owned(),
+        ))
+    }
+
     async fn development_directory(&mut self) -> Option<PathBuf> {
         let terms = tokio::time::timeout(DEVELOPMENT_TIMEOUT, self.terms()).await.ok()?;
         Some(terms.development_directory).filter(|directory| !directory.is_empty()).map(PathBuf::from)
@@ -409,14 +419,15 @@ pub(crate) fn myself() -> String {
 
 /// The message of a response, after its warning has been shown.
 pub(crate) fn heeded<T>(response: tonic::Response<T>) -> T {
-    heeded_except(response, None)
+    heeded_except(response, &[])
 }
 
-/// Works like [`heeded`], but leaves out a part of the warning that has been `shown` before the call.
-pub(crate) fn heeded_except<T>(response: tonic::Response<T>, shown: Option<&str>) -> T {
+/// Works like [`heeded`], but leaves out the parts of the warning that have been `shown` before the call.
+pub(crate) fn heeded_except<T>(response: tonic::Response<T>, shown: &[String]) -> T {
     if let Some(Ok(warning)) = response.metadata().get_bin(proto::WARNING).map(|value| value.to_bytes()) {
         let warning = String::from_utf8_lossy(&warning);
-        let parts: Vec<&str> = warning.split("; ").filter(|part| Some(*part) != shown).collect();
+        let parts: Vec<&str> =
+            warning.split("; ").filter(|part| !shown.iter().any(|one| part.ends_with(one))).collect();
         if !parts.is_empty() {
             terminal::warn(&parts.join("; "));
         }

@@ -3,9 +3,7 @@
 use fleet::AmbiguousName;
 use proto::{
     common::IbPartitionId,
-    forge::{
-        self, IbPartitionConfig, IbPartitionCreationRequest, IbPartitionDeletionRequest, InstanceInfinibandConfig,
-    },
+    forge::{self, IbPartitionConfig, IbPartitionCreationRequest, IbPartitionDeletionRequest},
     site::{Fabric, FabricPartition, FabricPort, GetFabricRequest},
 };
 
@@ -105,19 +103,6 @@ pub(crate) async fn run(command: IbCommand, mut controller: Controller, format: 
             })
         }
     }
-}
-
-/// The config for `--ib`: all cabled ports in a partition of the tenant, or `none`.
-pub(crate) async fn resolve(
-    controller: &mut Controller,
-    given: &str,
-    tenant: &str,
-) -> Result<Option<InstanceInfinibandConfig>, Failure> {
-    if given == "none" {
-        return Ok(None);
-    }
-    let all_ports_partition_id = Some(find(controller, given, Some(tenant)).await?);
-    Ok(Some(InstanceInfinibandConfig { all_ports_partition_id, ib_interfaces: Vec::new() }))
 }
 
 async fn fabric(controller: &mut Controller, host: String) -> Result<Fabric, Failure> {

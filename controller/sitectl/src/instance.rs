@@ -1,7 +1,6 @@
 //! `sitectl instance`.
 
 mod batch;
-mod by_names;
 mod choice;
 mod consent;
 mod create;
@@ -13,6 +12,7 @@ mod lookup;
 mod network;
 mod os;
 mod reach;
+mod update;
 mod view;
 
 use std::time::{Duration, Instant};
@@ -21,7 +21,7 @@ use proto::{
     common,
     forge::{self, TenantState},
     site,
-    tenants::{Server, ServerRef},
+    tenants::{Server, ServerRef, UpdateServerRequest},
 };
 
 use self::{
@@ -30,13 +30,13 @@ use self::{
     create::Create,
     details::INSTANCE,
     lookup::{by_id, find},
-    network::NetworkArgs,
     os::OsArgs,
+    update::{Update, installs_at_every_boot},
     view::View,
 };
 use crate::{
     arguments::OfTenant,
-    connect::Controller,
+    connect::{Controller, heeded},
     events::seconds,
     extension_service,
     failure::Failure,
@@ -47,8 +47,8 @@ use crate::{
 pub(crate) use crate::question::{Consent, ask};
 pub(crate) use app::checksum::Sum;
 pub(crate) use batch::{Batch, Once, ReinstallArgs, Wait, matching};
-pub(crate) use by_names::ByNames;
 pub(crate) use consent::Target;
+pub(crate) use create::ByNames;
 pub(crate) use labels::LabelArgs;
 pub(crate) use list::list_types;
 pub(crate) use lookup::names_of;
@@ -60,24 +60,7 @@ pub(crate) enum InstanceCommand {
     Create(Box<Create>),
     /// Changes the network, security group, labels, protection or operating system of an instance; its disk stays as it is
     #[command(after_help = "Example:\n  sitectl instance update web --security-group web --label team=ml")]
-    Update {
-        #[command(flatten)]
-        instance: One,
-        #[command(flatten)]
-        labels: LabelArgs,
-        #[command(flatten)]
-        network: Box<NetworkArgs>,
-        /// The instance's own security group, or `none`; unchanged if left out
-        #[arg(long)]
-        security_group: Option<String>,
-        /// InfiniBand partition for all cabled ports, or `none`; unchanged if left out
-        #[arg(long, value_name = "PARTITION")]
-        ib: Option<String>,
-        #[command(flatten)]
-        os: Box<OsArgs>,
-        #[command(flatten)]
-        consent: Consent,
-    },
+    Update(Box<Update>),
     /// Restarts an instance's host at once, as its reset button would
     #[command(group = clap::ArgGroup::new("plain").args(["all", "idempotency_key"]).multiple(true)
         .conflicts_with_all(["reinstall", "apply_updates", "OsArgs"]))]
@@ -217,49 +200,21 @@ pub(crate) async fn run(
     format: Format,
 ) -> Result<String, Failure> {
     match command {
-        InstanceCommand::Create(create) if create.is_detailed() => {
-            let waiting = create.common.wait;
-            let instance = create.detailed(&mut controller).await?;
+        InstanceCommand::Create(create) => {
+            let waiting = create.wait();
+            let is_shown_in_full = create.is_shown_in_full();
+            let servers = create.send(&mut controller).await?;
+            let Some(server) = servers.first().filter(|_| is_shown_in_full) else {
+                return answer_with(&waiting.until(&mut controller, servers, "ready").await?, format);
+            };
+            let instance = find(&mut controller, &server.id).await?;
             if waiting.wait {
                 return wait(&mut controller, instance, "ready", waiting.timeout, format).await;
             }
             format.answer(&view(&mut controller, instance).await?, View::text)
         }
-        InstanceCommand::Create(create) => answer_with(&create.by_names(&mut controller).await?, format),
-        InstanceCommand::Update { instance, labels, network, security_group, ib, os, consent } => {
-            let changes_config = network.is_given()? || security_group.is_some() || ib.is_some() || os.is_given();
-            if !changes_config && !labels.is_given() {
-                let options = "--vpc, --vpc-prefix, --interface, --auto, --security-group, --ib, --image, --ipxe, …";
-                return Err(Failure::Usage(format!("nothing to change: give one of {options}")));
-            }
-            let mut instance = instance.find(&mut controller).await?;
-            let mut config = instance.config.clone().unwrap_or_default();
-            if network.is_given()? {
-                config.network = Some(network.resolve(&mut controller).await?.0);
-            }
-            os.apply(&mut controller, &mut config).await?;
-            if let Some(partition) = ib {
-                let tenant = config.tenant.clone().unwrap_or_default().tenant_organization_id;
-                config.infiniband = crate::infiniband::resolve(&mut controller, &partition, &tenant).await?;
-            }
-            if let Some(group) = security_group {
-                config.network_security_group_id = Some(group).filter(|group| group != "none");
-            }
-            if let Some(effect) = update_effect(&instance, &config).filter(|_| consent.is_needed()) {
-                confirm_instance(&mut controller, &instance, effect).await?;
-            }
-            if changes_config {
-                instance = update(&mut controller, instance, config).await?;
-            }
-            if labels.is_given() {
-                let ServerRef { server: id, tenant } = reference(&instance);
-                controller
-                    .site
-                    .update_server(labels.request(id.clone(), tenant))
-                    .await
-                    .map_err(controller.failure())?;
-                instance = find(&mut controller, &id).await?;
-            }
+        InstanceCommand::Update(update) => {
+            let instance = update.send(&mut controller).await?;
             format.answer(&view(&mut controller, instance).await?, View::text)
         }
         InstanceCommand::Stop { instance, wait, consent } => {
@@ -300,19 +255,23 @@ pub(crate) async fn run(
             }
             let reference = reference(&instance);
             let id = instance.id.clone().unwrap_or_default();
-            let mut config = instance.config.clone().unwrap_or_default();
-            os.apply(&mut controller, &mut config).await?;
-            if apply_updates && instance.status.as_ref().is_none_or(|status| status.pending_updates.is_empty()) {
-                crate::terminal::warn("no update is pending, so none will run");
-            }
+            let system = os.read(&mut controller, &reference.tenant).await?;
             if consent.is_needed() {
-                let effect = reboot_effect(&instance, reinstall || installs_at_every_boot(&config), apply_updates);
-                confirm_instance(&mut controller, &instance, &effect).await?;
+                let installs = reinstall || os.every_boot.unwrap_or_else(|| installs_at_every_boot(&instance));
+                confirm_instance(&mut controller, &instance, &reboot_effect(&instance, installs, apply_updates))
+                    .await?;
             }
-            if os.is_given() {
-                update(&mut controller, instance, config).await?;
+            if reinstall {
+                batch::reinstall(&mut controller, reference.clone(), &system, apply_updates, &Once::fresh()).await?;
+            } else {
+                if os.is_given() {
+                    let ServerRef { server, tenant } = reference.clone();
+                    let next_system = Some(system.wanted.clone());
+                    let request = UpdateServerRequest { server, tenant, next_system, ..Default::default() };
+                    update::send(&mut controller, request, &system).await?;
+                }
+                reboot(&mut controller, &id, apply_updates).await?;
             }
-            reboot(&mut controller, &id, reinstall, apply_updates).await?;
             if wait.wait {
                 let server = controller.site.get_server(reference).await.map_err(controller.failure())?.into_inner();
                 return answer_with(&wait.until(&mut controller, vec![server], "ready").await?, format);
@@ -324,10 +283,10 @@ pub(crate) async fn run(
             let instance = instance.find(&mut controller).await?;
             let mut config = instance.config.clone().unwrap_or_default();
             config.dpu_extension_services = extension_service::resolve(&mut controller, &services).await?;
-            if let Some(effect) = update_effect(&instance, &config).filter(|_| consent.is_needed()) {
-                confirm_instance(&mut controller, &instance, effect).await?;
+            if consent.is_needed() && stops_services(&instance, &config) {
+                confirm_instance(&mut controller, &instance, "this stops extension services that it runs").await?;
             }
-            let updated = update(&mut controller, instance, config).await?;
+            let updated = replace_config(&mut controller, instance, config).await?;
             format.answer(&view(&mut controller, updated).await?, View::text)
         }
         InstanceCommand::Delete { instance, broken, wait, timeout, consent } if instance.all || broken.is_some() => {
@@ -396,25 +355,12 @@ fn check_unprotected(instance: &forge::Instance) -> Result<(), Failure> {
     }
 }
 
-fn installs_at_every_boot(config: &forge::InstanceConfig) -> bool {
-    config.os.as_ref().is_some_and(|os| os.run_provisioning_instructions_on_every_boot)
-}
-
-/// What a new config takes from a running instance, if anything; the worst first.
-fn update_effect(instance: &forge::Instance, new: &forge::InstanceConfig) -> Option<&'static str> {
-    let old = instance.config.as_ref()?;
-    let [had, has] = [old, new].map(|config| config.dpu_extension_services.clone().unwrap_or_default().service_configs);
-    if installs_at_every_boot(new) && !installs_at_every_boot(old) {
-        Some("from now on each boot installs its image or script again, which overwrites the disk")
-    } else if old.network != new.network {
-        Some("this replaces its network, which ends the connections of each address that it loses")
-    } else if old.infiniband.as_ref().is_some_and(|had| !had.ib_interfaces.is_empty())
-        && old.infiniband != new.infiniband
-    {
-        Some("this replaces its InfiniBand partitions, which ends its connections in each that it leaves")
-    } else {
-        had.iter().any(|service| !has.contains(service)).then_some("this stops extension services that it runs")
-    }
+/// Returns true if a new config lacks an extension service that the instance runs.
+fn stops_services(instance: &forge::Instance, new: &forge::InstanceConfig) -> bool {
+    let services =
+        |config: &forge::InstanceConfig| config.dpu_extension_services.clone().unwrap_or_default().service_configs;
+    let kept = services(new);
+    instance.config.iter().flat_map(services).any(|service| !kept.contains(&service))
 }
 
 fn reboot_effect(instance: &forge::Instance, reinstalls: bool, apply_updates: bool) -> String {
@@ -429,7 +375,7 @@ fn reboot_effect(instance: &forge::Instance, reinstalls: bool, apply_updates: bo
     effect
 }
 
-async fn update(
+async fn replace_config(
     controller: &mut Controller,
     instance: forge::Instance,
     config: forge::InstanceConfig,
@@ -444,20 +390,14 @@ async fn update(
     Ok(controller.forge.update_instance_config(request).await.map_err(failure)?.into_inner())
 }
 
-async fn reboot(
-    controller: &mut Controller,
-    id: &common::InstanceId,
-    reinstall: bool,
-    apply_updates: bool,
-) -> Result<(), Failure> {
+async fn reboot(controller: &mut Controller, id: &common::InstanceId, apply_updates: bool) -> Result<(), Failure> {
     let failure = controller.failure();
     let request = forge::InstancePowerRequest {
         instance_id: Some(id.clone()),
-        boot_with_custom_ipxe: reinstall,
         apply_updates_on_reboot: apply_updates,
         ..Default::default()
     };
-    controller.forge.invoke_instance_power(request).await.map(drop).map_err(|status| match status.code() {
+    controller.forge.invoke_instance_power(request).await.map(heeded).map(drop).map_err(|status| match status.code() {
         tonic::Code::Unimplemented => Failure::Refused("the controller is too old to restart instances".to_owned()),
         _ => failure(status),
     })

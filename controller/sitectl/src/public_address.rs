@@ -105,36 +105,49 @@ fn about_instance(failure: Failure) -> Failure {
     failure.reworded("server: ", "instance: ").reworded("server `", "instance `")
 }
 
-/// Creates one server, and attaches an address at once. It never takes the address from another server.
-pub(crate) async fn create_server_with(
+/// Returns the address that the server of a request is to get, unless another server has it.
+pub(crate) async fn for_new_server(
     controller: &mut Controller,
-    name: String,
-    request: CreateServersRequest,
-) -> Result<Vec<Server>, Failure> {
+    name: &str,
+    request: &CreateServersRequest,
+) -> Result<PublicAddress, Failure> {
     if request.count() > 1 {
         return Err(Failure::Usage("--public-address is for one instance: leave out --count".to_owned()));
     }
-    let reference = PublicAddressRef { name: name.clone(), tenant: request.tenant.clone() };
+    let reference = PublicAddressRef { name: name.to_owned(), tenant: request.tenant.clone() };
     let public = controller.site.get_public_address(reference).await.map_err(controller.failure())?.into_inner();
-    if !public.server_id.is_empty() && public.server != request.name {
+    if !public.server_id.is_empty() && (public.server != request.name || request.name.is_empty()) {
         return Err(Failure::Refused(format!(
             "{name} is attached to instance {}: detach it first",
             server_of(&public)
         )));
     }
-    let request = CreateServersRequest { tenant: public.tenant.clone(), ..request };
-    let mut servers = controller.site.create_servers(request).await.map_err(controller.failure())?.into_inner().servers;
-    if let Some(server) = servers.first_mut() {
-        let request = AttachPublicAddressRequest { name, tenant: public.tenant, server: server.id.clone() };
-        if let Err(status) = controller.site.attach_public_address(request).await {
-            warn(&format!("{} is created, but without the address: see `sitectl public-address attach`", server.name));
-            return Err(about_instance(controller.failure()(status)));
-        }
-        if !server.public_addresses.contains(&public.address) {
-            server.public_addresses.push(public.address);
+    if request.security_group.is_empty() && !request.grow {
+        let mut vpcs = crate::vpc::all(controller).await?;
+        vpcs.retain(|vpc| vpc.tenant_organization_id == public.tenant);
+        vpcs.retain(|vpc| ["", &vpc.name, &vpc.id].contains(&request.vpc.as_str()));
+        if !vpcs.is_empty() && vpcs.iter().all(|vpc| vpc.security_group.is_empty()) {
+            return Err(Failure::Usage("--public-address needs --security-group, or a VPC that has one".to_owned()));
         }
     }
-    Ok(servers)
+    Ok(public)
+}
+
+/// Attaches an address to a server that has just been created, and notes it there.
+pub(crate) async fn attach_to_new_server(
+    controller: &mut Controller,
+    public: PublicAddress,
+    server: &mut Server,
+) -> Result<(), Failure> {
+    let request = AttachPublicAddressRequest { name: public.name, tenant: public.tenant, server: server.id.clone() };
+    if let Err(status) = controller.site.attach_public_address(request).await {
+        warn(&format!("{} is created, but without the address: see `sitectl public-address attach`", server.name));
+        return Err(about_instance(controller.failure()(status)));
+    }
+    if !server.public_addresses.contains(&public.address) {
+        server.public_addresses.push(public.address);
+    }
+    Ok(())
 }
 
 /// Returns the name of an address's server, or the id of one without a name.

@@ -57,7 +57,7 @@ pub use public_addresses::{
     PublicObstacle, awaits_only_public_addresses, public_addresses, public_dpu, public_port, route_public_addresses,
 };
 pub use public_pools::PublicPools;
-pub use reach::{BGP, Destination, HostPort, Layer, Verdict, reach, reach_back};
+pub use reach::{BGP, Destination, HostPort, Layer, Verdict, blocked_server, reach, reach_back};
 pub use safeguards::Safeguards;
 pub use security_rules::{parse_rule, parse_rules};
 pub use settings::{AdminSegment, EXPOSED, Isolation, RouteTarget, RoutedVpcs, RoutingProfile, SiteNetwork};

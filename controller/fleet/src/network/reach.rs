@@ -14,7 +14,7 @@ use super::{
     port_group::{PortGroup, SiteImage},
     public_addresses::{public_addresses, public_port},
     settings::{Isolation, RoutingProfile, SiteNetwork},
-    walls::address_in,
+    walls::{address_in, port_in},
 };
 use crate::records::{
     HostRecord, Instance, InstanceInterface, SecurityGroup, SecurityRule, TrafficAction, TrafficDirection,
@@ -71,6 +71,52 @@ fn deny(layer: Layer, reason: String) -> Verdict {
 
 fn permit(layer: Layer, reason: String) -> Verdict {
     Verdict { permitted: true, layer, reason }
+}
+
+/// Returns the word of the site's walls on a packet from a host in the VPC `own`, or in a VPC that does not exist yet.
+fn walls(site: &SiteNetwork, own: Option<&Vpc>, peers: &[&Vpc], packet: &Packet) -> Verdict {
+    let to = packet.destination;
+    let vpc = own.map_or("", |own| &own.name);
+    let is_routed = own.is_some_and(|own| own.virtualization == Virtualization::Fnn);
+    let within = |prefixes: &[IpNet]| prefixes.iter().copied().find(|prefix| prefix.contains(&to));
+    let closed = |what: String| deny(Layer::Walls, format!("the isolation policy blocks {what}"));
+    let is_own = own.is_some_and(|own| has(own, to));
+    if let Some(service) = site.open_services().find(|service| service.packets().contains(packet)) {
+        permit(Layer::Walls, format!("the site's service `{}` is open", service.id))
+    } else if metadata_service().contains(packet) {
+        permit(Layer::Walls, "the metadata service is open".to_owned())
+    } else if metadata_service().destination.contains(&to) {
+        closed("all ports of the metadata service's address but its own".to_owned())
+    } else if let Some((prefix, what)) = site.infrastructure().find(|(prefix, _)| prefix.contains(&to)) {
+        closed(format!("{what}, {prefix}"))
+    } else if let Some(prefix) = within(&site.deny_prefixes).filter(|_| !is_own || is_routed) {
+        closed(format!("{prefix}, of `deny_prefixes`"))
+    } else if is_own {
+        permit(Layer::Walls, format!("it stays within VPC `{vpc}`"))
+    } else if let Some(peer) = peers.iter().find(|peer| has(peer, to)) {
+        permit(Layer::Walls, format!("VPC `{vpc}` is peered with VPC `{}`", peer.name))
+    } else if let Some(prefix) = within(site.closed_fabric()) {
+        closed(format!("{prefix}, of `site_fabric_prefixes`, except for VPC `{vpc}`, its peers and the services"))
+    } else {
+        permit(Layer::Walls, format!("the isolation policy does not block {to}"))
+    }
+}
+
+/// Returns the address in a URL if the site's walls block it for hosts in a VPC with these peers. Of a URL with a name,
+/// nothing is known.
+#[must_use]
+pub fn blocked_server(site: &SiteNetwork, vpc: Option<&Vpc>, peers: &[&Vpc], url: &str) -> Option<IpAddr> {
+    let destination = address_in(url)?;
+    let own_prefixes = vpc.iter().flat_map(|vpc| &vpc.prefixes).flat_map(VpcPrefix::nets);
+    let source = own_prefixes.map(|net| net.addr()).find(|own| own.is_ipv6() == destination.is_ipv6());
+    let packet = Packet {
+        source: source.unwrap_or(destination),
+        destination,
+        protocol: Protocol::TCP,
+        source_port: u16::MAX,
+        destination_port: port_in(url)?,
+    };
+    if walls(site, vpc, peers, &packet).permitted { None } else { Some(destination) }
 }
 
 /// An interface of an instance, with all that decides about its traffic.
@@ -235,29 +281,7 @@ impl<'a> HostPort<'a> {
     }
 
     fn walls(&self, packet: &Packet) -> Verdict {
-        let (site, to, vpc) = (self.site, packet.destination, &self.vpc.name);
-        let within = |prefixes: &[IpNet]| prefixes.iter().copied().find(|prefix| prefix.contains(&to));
-        let closed = |what: String| deny(Layer::Walls, format!("the isolation policy blocks {what}"));
-        let is_own = has(self.vpc, to);
-        if let Some(service) = site.open_services().find(|service| service.packets().contains(packet)) {
-            permit(Layer::Walls, format!("the site's service `{}` is open", service.id))
-        } else if metadata_service().contains(packet) {
-            permit(Layer::Walls, "the metadata service is open".to_owned())
-        } else if metadata_service().destination.contains(&to) {
-            closed("all ports of the metadata service's address but its own".to_owned())
-        } else if let Some((prefix, what)) = site.infrastructure().find(|(prefix, _)| prefix.contains(&to)) {
-            closed(format!("{what}, {prefix}"))
-        } else if let Some(prefix) = within(&site.deny_prefixes).filter(|_| !is_own || self.is_routed()) {
-            closed(format!("{prefix}, of `deny_prefixes`"))
-        } else if is_own {
-            permit(Layer::Walls, format!("it stays within VPC `{vpc}`"))
-        } else if let Some(peer) = self.peers.iter().find(|peer| has(peer, to)) {
-            permit(Layer::Walls, format!("VPC `{vpc}` is peered with VPC `{}`", peer.name))
-        } else if let Some(prefix) = within(site.closed_fabric()) {
-            closed(format!("{prefix}, of `site_fabric_prefixes`, except for VPC `{vpc}`, its peers and the services"))
-        } else {
-            permit(Layer::Walls, format!("the isolation policy does not block {to}"))
-        }
+        walls(self.site, Some(self.vpc), &self.peers, packet)
     }
 
     /// The word of the overrides or the group, if one of them has one.

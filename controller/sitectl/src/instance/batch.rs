@@ -2,11 +2,13 @@
 
 use std::time::{Duration, Instant};
 
-use proto::tenants::{ListServersRequest, ReinstallServerRequest, ReturnBrokenServerRequest, Server, ServerRef};
+use proto::tenants::{
+    ListServersRequest, ReinstallServerRequest, ReturnBrokenServerRequest, Server, ServerRef, ServerSystem,
+};
 
-use super::os::{keys_or_names, read_user_data};
+use super::os::{OsArgs, System};
 use crate::{
-    connect::{Controller, all_pages},
+    connect::{Controller, all_pages, heeded_except},
     events::seconds,
     failure::Failure,
     output::{Format, span},
@@ -40,18 +42,14 @@ pub(crate) struct Once {
 
 #[derive(clap::Args)]
 pub(crate) struct ReinstallArgs {
-    /// Name of a stored image; without it, the same file is installed again
-    #[arg(long)]
-    image: Option<String>,
-    /// Replaces the keys with this stored key or file of public keys; may be repeated
-    #[arg(long = "ssh-key", value_name = "NAME|FILE")]
-    ssh_keys: Vec<String>,
+    #[command(flatten)]
+    os: OsArgs,
     /// Keeps none of the keys
     #[arg(long)]
     remove_ssh_keys: bool,
-    /// Replaces the user data
-    #[arg(long, value_name = "FILE")]
-    user_data: Option<String>,
+    /// Also consents to the pending updates of the host and its DPUs, which `instance show` lists
+    #[arg(long)]
+    apply_updates: bool,
     #[command(flatten)]
     once: Once,
     #[command(flatten)]
@@ -131,21 +129,14 @@ impl Batch {
         options: &ReinstallArgs,
         wait: Wait,
     ) -> Result<Vec<Server>, Failure> {
-        let system = ReinstallServerRequest {
-            image: options.image.clone().unwrap_or_default(),
-            ssh_keys: keys_or_names(&options.ssh_keys)?,
-            remove_ssh_keys: options.remove_ssh_keys,
-            user_data: options.user_data.as_deref().map(read_user_data).transpose().map_err(Failure::Usage)?,
-            ..Default::default()
-        };
         self.leave_out_released();
+        let tenant = self.servers.first().map(|server| server.tenant.clone()).unwrap_or_default();
+        let mut system = options.os.read(controller, &tenant).await?;
+        system.wanted.remove_ssh_keys = options.remove_ssh_keys;
         check_unprotected(&self.servers)?;
         self.confirm(controller, options.consent, "overwrites the system disks of", "").await?;
         for server in &mut self.servers {
-            let message =
-                ReinstallServerRequest { server: server.id.clone(), tenant: server.tenant.clone(), ..system.clone() };
-            let answer = controller.site.reinstall_server(options.once.request(message)).await;
-            *server = answer.map_err(controller.failure())?.into_inner();
+            *server = reinstall(controller, reference(server), &system, options.apply_updates, &options.once).await?;
         }
         wait.until(controller, self.servers, "ready").await
     }
@@ -200,6 +191,32 @@ impl Batch {
     }
 }
 
+pub(super) async fn reinstall(
+    controller: &mut Controller,
+    ServerRef { server, tenant }: ServerRef,
+    system: &System,
+    apply_updates: bool,
+    once: &Once,
+) -> Result<Server, Failure> {
+    let ServerSystem { image, ssh_keys, remove_ssh_keys, user_data, install } = system.wanted.clone();
+    if install.is_some() || apply_updates {
+        controller.require_server_options().await?;
+    }
+    let message = ReinstallServerRequest {
+        server,
+        tenant,
+        version: String::new(),
+        image,
+        ssh_keys,
+        remove_ssh_keys,
+        user_data,
+        install,
+        apply_updates,
+    };
+    let response = controller.site.reinstall_server(once.request(message)).await.map_err(controller.failure())?;
+    Ok(heeded_except(response, &system.shown_doubts))
+}
+
 async fn release(controller: &mut Controller, server: &Server, fault: Option<&str>) -> Result<(), Failure> {
     let answer = match fault {
         Some(summary) => {
@@ -229,6 +246,11 @@ pub(super) fn protected_refusal(name: &str, id: &str) -> Failure {
 }
 
 impl Once {
+    /// Returns a key that no request has had, so that the work begins anew even if the same is under way.
+    pub(super) fn fresh() -> Self {
+        Self { idempotency_key: fleet::InstanceId::random().to_string().parse().ok() }
+    }
+
     fn request<T>(&self, message: T) -> tonic::Request<T> {
         let mut request = tonic::Request::new(message);
         if let Some(key) = &self.idempotency_key {

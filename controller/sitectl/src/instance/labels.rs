@@ -2,7 +2,9 @@
 
 use proto::tenants::UpdateServerRequest;
 
-use super::by_names::label;
+pub(super) fn label(text: &str) -> Result<(String, String), &'static str> {
+    text.split_once('=').map(|(key, value)| (key.to_owned(), value.to_owned())).ok_or("expected KEY=VALUE")
+}
 
 #[derive(clap::Args, Default, PartialEq)]
 pub(crate) struct LabelArgs {

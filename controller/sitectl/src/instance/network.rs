@@ -8,7 +8,7 @@ use crate::{connect::Controller, failure::Failure};
 /// A [`site::Vpc`]'s virtualization if its DPUs bridge: then each interface of a DPU needs a prefix of its own.
 const BRIDGED: &str = "etv";
 
-#[derive(clap::Args)]
+#[derive(clap::Args, Default)]
 #[group(id = "network", multiple = true, args = ["vpc", "vpc_prefix", "auto", "interfaces"])]
 pub(crate) struct NetworkArgs {
     /// VPC by id or name; addresses come from its first prefix, and those of virtual functions in a bridged VPC from its
@@ -46,6 +46,10 @@ pub(crate) struct NetworkArgs {
 }
 
 impl NetworkArgs {
+    pub(super) fn of_vpc(vpc: Option<String>) -> Self {
+        Self { vpc, ..Self::default() }
+    }
+
     /// Whether the options describe a network; an error if they describe only a part of one.
     pub(crate) fn is_given(&self) -> Result<bool, Failure> {
         let is_whole = self.vpc.is_some() || self.vpc_prefix.is_some() || self.auto || !self.interfaces.is_empty();

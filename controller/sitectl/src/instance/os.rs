@@ -5,11 +5,7 @@ use std::{fs::File, io::Read as _, path::Path};
 use app::{ca_certificates::ca_certificates, checksum::Sum, ssh_key::read_keys, user_data};
 use flate2::read::MultiGzDecoder;
 use fleet::ImageUrl;
-use proto::{
-    common::StringList,
-    forge::{self, instance_operating_system_config::Variant},
-};
-
+use proto::tenants::{InstallOptions, NamedRef, ServerSystem};
 use types::installer::{DiskChoice, DiskChoiceError};
 
 use crate::{connect::Controller, failure::Failure, terminal};
@@ -19,9 +15,9 @@ const MAX_BYTES: u64 = 128 << 10;
 
 #[derive(clap::Args, Default, PartialEq)]
 pub(crate) struct OsArgs {
-    /// Disk image (raw or qcow2, also compressed with xz, gzip or zstd) that the host downloads and writes to its disk
-    #[arg(long, value_name = "URL", conflicts_with = "ipxe")]
-    pub(super) image: Option<String>,
+    /// Name of a stored image, or URL of a disk image (raw or qcow2, also compressed with xz, gzip or zstd)
+    #[arg(long, value_name = "NAME|URL", conflicts_with = "ipxe")]
+    image: Option<String>,
     /// SHA-256 of the image's file: hex digits, a line of `sha256sum`, or a file of such lines
     #[arg(long, value_name = "HEX|FILE", conflicts_with = "ipxe")]
     sha256: Option<String>,
@@ -40,16 +36,16 @@ pub(crate) struct OsArgs {
     ipxe: Option<String>,
     /// User data for cloud-init
     #[arg(long, value_name = "FILE")]
-    pub(super) user_data: Option<String>,
-    /// File of public SSH keys; may be repeated
-    #[arg(long = "ssh-key", value_name = "FILE", allow_hyphen_values = true)]
-    pub(super) ssh_keys: Vec<String>,
+    user_data: Option<String>,
+    /// Name of a stored key, or a file of public keys such as id.pub; may be repeated, and replaces former keys
+    #[arg(long = "ssh-key", value_name = "NAME|FILE", allow_hyphen_values = true)]
+    ssh_keys: Vec<String>,
     /// The instance is ready only when its system has called home; with an image it always is
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     phone_home: Option<bool>,
     /// Runs the iPXE script, or installs the image, at every boot
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
-    every_boot: Option<bool>,
+    pub(super) every_boot: Option<bool>,
 }
 
 pub(crate) fn disk(text: &str) -> Result<String, DiskChoiceError> {
@@ -57,6 +53,11 @@ pub(crate) fn disk(text: &str) -> Result<String, DiskChoiceError> {
 }
 
 impl OsArgs {
+    /// Takes the options of `sitectl server create`.
+    pub(super) fn of_names(image: Option<String>, ssh_keys: Vec<String>, user_data: Option<String>) -> Self {
+        Self { image, ssh_keys, user_data, ..Self::default() }
+    }
+
     /// Whether any of the options is given.
     pub(super) fn is_given(&self) -> bool {
         *self != Self::default()
@@ -64,7 +65,7 @@ impl OsArgs {
 
     /// Returns true if the options say more than a stored image, keys and user data.
     pub(super) fn is_detailed(&self) -> bool {
-        self.image.as_ref().is_some_and(|image| image.contains("://"))
+        self.url().is_some()
             || self.sha256.is_some()
             || self.has_image_options()
             || self.ipxe.is_some()
@@ -77,129 +78,137 @@ impl OsArgs {
         self.image.is_some() || self.sha256.is_some() || self.ipxe.is_some() || self.has_image_options()
     }
 
-    /// Returns the warning that [`Self::apply`] prints of the image's format.
-    pub(super) fn image_doubt(&self) -> Option<String> {
-        app::image_format::doubt(self.image.as_deref()?)
-    }
-
     fn has_image_options(&self) -> bool {
         self.sha512.is_some() || self.image_ca.is_some() || self.disk.is_some()
     }
 
-    /// Changes what the options name in a config, and leaves the rest.
-    pub(super) async fn apply(
-        &self,
-        controller: &mut Controller,
-        config: &mut forge::InstanceConfig,
-    ) -> Result<(), Failure> {
-        if !self.is_given() {
-            return Ok(());
-        }
-        self.change(config.os.get_or_insert_default()).map_err(Failure::Usage)?;
-        if self.image.is_some() || !self.ssh_keys.is_empty() || self.has_image_options() {
-            let failure = controller.failure();
-            let build = controller.forge.version(forge::VersionRequest::default()).await.map_err(failure)?;
-            if self.has_image_options() && !build.get_ref().reads_image_options {
-                return Err(Failure::Refused(
-                    "the controller is too old for --sha512, --image-ca and --disk".to_owned(),
-                ));
-            }
-            if !build.get_ref().reads_os_images {
-                return Err(Failure::Refused("the controller is too old for --image and --ssh-key".to_owned()));
-            }
-        }
-        Ok(())
+    fn url(&self) -> Option<&str> {
+        self.image.as_deref().filter(|image| image.contains("://"))
     }
 
-    fn change(&self, os: &mut forge::InstanceOperatingSystemConfig) -> Result<(), String> {
-        if let Some(path) = &self.ipxe {
-            let script = read("--ipxe", path)?.trim_start().to_owned();
-            if !script.starts_with("#!ipxe") {
-                return Err(format!("--ipxe {path}: an iPXE script begins with the line `#!ipxe`"));
+    /// Refuses options that leave a new instance with half an image.
+    pub(super) fn check_complete(&self) -> Result<(), Failure> {
+        let fault = if self.url().is_some() && self.sha256.is_none() && self.sha512.is_none() {
+            "--image needs --sha256 or --sha512: `sha256sum IMAGE` prints it"
+        } else if self.image.is_none() && self.sha256.is_some() {
+            "--sha256 needs --image"
+        } else if self.image.is_none() && self.has_image_options() {
+            "--sha512, --image-ca and --disk need --image"
+        } else {
+            return Ok(());
+        };
+        Err(Failure::Usage(fault.to_owned()))
+    }
+
+    /// Reads the files that the options name, and warns of them. `tenant` is the one whose stored keys count.
+    pub(super) async fn read(&self, controller: &mut Controller, tenant: &str) -> Result<System, Failure> {
+        let mut system = self.read_files().map_err(Failure::Usage)?;
+        for given in &self.ssh_keys {
+            let is_stored = is_stored_key(controller, given, tenant).await;
+            for key in if is_stored { vec![given.clone()] } else { keys_of(given).map_err(Failure::Usage)? } {
+                if !system.wanted.ssh_keys.contains(&key) {
+                    system.wanted.ssh_keys.push(key);
+                }
             }
-            os.variant = Some(Variant::Ipxe(forge::InlineIpxe { ipxe_script: script }));
-        } else if self.names_source() {
-            os.variant = Some(Variant::Image(self.disk_image(os.variant.as_ref())?));
+        }
+        Ok(system)
+    }
+
+    fn read_files(&self) -> Result<System, String> {
+        let mut system = System::default();
+        if self.url().is_none() {
+            system.wanted.image = self.image.clone().unwrap_or_default();
+        }
+        if self.is_detailed() {
+            system.wanted.install = Some(self.install_options()?);
+        }
+        if let Some(doubt) = self.url().and_then(app::image_format::doubt) {
+            terminal::warn(&doubt);
+            system.shown_doubts.push(doubt);
         }
         if let Some(path) = &self.user_data {
-            os.user_data = Some(read_user_data(path)?);
-        }
-        if !self.ssh_keys.is_empty() {
-            let mut items = Vec::new();
-            for given in &self.ssh_keys {
-                let keys = keys_of(given)?;
-                items.extend(keys.into_iter().filter(|key| !items.contains(key)).collect::<Vec<_>>());
+            let text = user_data::cleaned(&read("--user-data", path)?);
+            if let Some(doubt) = user_data::doubt(&text) {
+                terminal::warn(&format!("--user-data {path}: {doubt}"));
+                system.shown_doubts.push(doubt);
             }
-            os.ssh_keys = Some(StringList { items });
+            system.wanted.user_data = Some(text);
         }
-        os.phone_home_enabled = self.phone_home.unwrap_or(os.phone_home_enabled);
-        os.run_provisioning_instructions_on_every_boot =
-            self.every_boot.unwrap_or(os.run_provisioning_instructions_on_every_boot);
-        Ok(())
+        Ok(system)
     }
 
-    /// The image; an instance that has one keeps what the options do not name.
-    fn disk_image(&self, former: Option<&Variant>) -> Result<forge::DiskImage, String> {
-        let former = match former {
-            Some(Variant::Image(image)) => Some(image),
-            _ => None,
+    fn install_options(&self) -> Result<InstallOptions, String> {
+        let mut install = InstallOptions {
+            ca_pem: self.image_ca.as_deref().map(read_image_ca).transpose()?,
+            disk: self.disk.clone(),
+            phone_home: self.phone_home,
+            every_boot: self.every_boot,
+            ..InstallOptions::default()
         };
-        let url = match (&self.image, former) {
-            (Some(url), _) => ImageUrl::parse(url).map_err(|error| format!("--image {error}"))?.expose().to_owned(),
-            (None, Some(former)) => former.url.clone(),
-            (None, None) if self.sha256.is_some() => return Err("--sha256 needs --image".to_owned()),
-            (None, None) => return Err("--sha512, --image-ca and --disk need --image".to_owned()),
-        };
-        if let Some(doubt) = self.image_doubt() {
-            terminal::warn(&doubt);
-        }
-        let mut image = forge::DiskImage { url, ..former.cloned().unwrap_or_default() };
-        match (&self.sha256, &self.sha512) {
-            (Some(given), _) => {
-                (image.sha256, image.sha512) = (checksum(Sum::Sha256, given, &image.url)?, String::new())
+        if let Some(path) = &self.ipxe {
+            read("--ipxe", path)?.trim_start().clone_into(&mut install.ipxe_script);
+            if !install.ipxe_script.starts_with("#!ipxe") {
+                return Err(format!("--ipxe {path}: an iPXE script begins with the line `#!ipxe`"));
             }
-            (_, Some(given)) => {
-                (image.sha256, image.sha512) = (String::new(), checksum(Sum::Sha512, given, &image.url)?)
+        }
+        if let Some(url) = self.url() {
+            ImageUrl::parse(url).map_err(|error| format!("--image {error}"))?.expose().clone_into(&mut install.url);
+        }
+        for (sum, given, field) in
+            [(Sum::Sha256, &self.sha256, &mut install.sha256), (Sum::Sha512, &self.sha512, &mut install.sha512)]
+        {
+            let Some(given) = given else { continue };
+            // Without a URL here, it is the controller that finds the image's line in a file of several.
+            *field =
+                if install.url.is_empty() { checksum_text(sum, given)? } else { checksum(sum, given, &install.url)? };
+            if field.is_empty() {
+                return Err(format!("--{} is empty", sum.name()));
             }
-            _ if former.is_some() => {}
-            _ => return Err("--image needs --sha256 or --sha512: `sha256sum IMAGE` prints it".to_owned()),
         }
-        if let Some(path) = &self.image_ca {
-            image.ca_pem = read_image_ca(path)?;
-        }
-        image.disk = self.disk.clone().unwrap_or(image.disk);
-        Ok(image)
+        Ok(install)
     }
+}
+
+/// What the options say of a system.
+#[derive(Default)]
+pub(super) struct System {
+    pub(super) wanted: ServerSystem,
+    /// The user has been told these, which the controller will repeat.
+    pub(super) shown_doubts: Vec<String>,
+}
+
+/// Returns true if a value of `--ssh-key` is meant as the name of a stored key. That goes before a file of the same name.
+async fn is_stored_key(controller: &mut Controller, given: &str, tenant: &str) -> bool {
+    let path = Path::new(given);
+    let is_text = given.contains(char::is_whitespace) || given.starts_with("---");
+    if is_text || given.contains('/') || path.extension().is_some_and(|ending| ending == "pub") {
+        return false;
+    }
+    if !path.is_file() {
+        return true;
+    }
+    let stored = controller.site.get_ssh_key(NamedRef { name: given.to_owned(), tenant: tenant.to_owned() }).await;
+    if stored.is_ok() {
+        terminal::warn(&format!("--ssh-key {given} is taken as the stored key: write ./{given} for the file"));
+    }
+    stored.is_ok()
 }
 
 pub(crate) fn read_image_ca(path: &str) -> Result<String, String> {
     ca_certificates(&read("--image-ca", path)?).map_err(|why| format!("--image-ca {path}: {why}"))
 }
 
-pub(crate) fn read_user_data(path: &str) -> Result<String, String> {
-    let text = user_data::cleaned(&read("--user-data", path)?);
-    user_data::doubt(&text).inspect(|doubt| terminal::warn(&format!("--user-data {path}: {doubt}")));
-    Ok(text)
-}
-
 /// The checksum of the file at `url`, from an option's value or the file that it names.
 pub(crate) fn checksum(sum: Sum, given: &str, url: &str) -> Result<String, String> {
-    let option = format!("--{}", sum.name());
+    sum.find(&checksum_text(sum, given)?, url).map_err(|why| format!("--{} {why}", sum.name()))
+}
+
+/// Returns an option's value, or the text of the file that it names.
+fn checksum_text(sum: Sum, given: &str) -> Result<String, String> {
     // A checksum in any form is longer, so a short text was meant as a file.
     let is_file = Path::new(given).exists()
         || (given.len() < 32 && !given.contains("://") && !given.bytes().all(|byte| byte.is_ascii_hexdigit()));
-    let text = if is_file { read(&option, given)? } else { given.to_owned() };
-    sum.find(&text, url).map_err(|why| format!("{option} {why}"))
-}
-
-/// Replaces each file with the public keys in it.
-pub(super) fn keys_or_names(names_or_files: &[String]) -> Result<Vec<String>, Failure> {
-    let mut keys = Vec::new();
-    for given in names_or_files {
-        let is_file = given.contains('/') || Path::new(given).extension().is_some_and(|ending| ending == "pub");
-        keys.extend(if is_file { keys_of(given).map_err(Failure::Usage)? } else { vec![given.clone()] });
-    }
-    Ok(keys)
+    if is_file { read(&format!("--{}", sum.name()), given) } else { Ok(given.to_owned()) }
 }
 
 /// The keys in a file, or in the option's value itself, as with `"$(cat FILE)"`.
@@ -245,19 +254,17 @@ mod tests {
         let args = OsArgs {
             ipxe: Some(file("boot", "\n#!ipxe\nexit\n")),
             user_data: Some(file("data", "#cloud-config\nhostname: a\n")),
-            ssh_keys: vec![file("key", &format!("{KEY}\n")), KEY.to_owned()],
             ..OsArgs::default()
         };
-        let mut os = forge::InstanceOperatingSystemConfig::default();
-        args.change(&mut os).unwrap();
-        assert_eq!(os.variant, Some(Variant::Ipxe(forge::InlineIpxe { ipxe_script: "#!ipxe\nexit\n".into() })));
-        assert_eq!(os.user_data(), "#cloud-config\nhostname: a\n");
-        assert_eq!(os.ssh_keys.unwrap().items, [KEY]);
+        let system = args.read_files().unwrap().wanted;
+        assert_eq!(system.user_data(), "#cloud-config\nhostname: a\n");
+        assert_eq!(system.install.unwrap().ipxe_script, "#!ipxe\nexit\n");
+        assert_eq!(keys_of(&file("key", &format!("{KEY}\n"))).unwrap(), [KEY]);
 
         let mut packed = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast());
         std::io::Write::write_all(&mut packed, b"#!/bin/sh\n").unwrap();
         std::fs::write(directory.path().join("data.gz"), packed.finish().unwrap()).unwrap();
-        assert_eq!(read_user_data(directory.path().join("data.gz").to_str().unwrap()).unwrap(), "#!/bin/sh\n");
+        assert_eq!(read("--user-data", directory.path().join("data.gz").to_str().unwrap()).unwrap(), "#!/bin/sh\n");
         assert_eq!(keys_of(&file("item", &format!("  - {KEY}\n- \"{KEY}\"\n"))).unwrap(), [KEY]);
 
         let private = "-----BEGIN OPENSSH PRIVATE KEY-----\ns3cret\n";
@@ -268,18 +275,11 @@ mod tests {
     }
 
     #[test]
-    fn an_image_keeps_what_the_options_do_not_correct() {
-        let image = |url: &str, digit: &str| forge::DiskImage {
-            url: url.into(),
-            sha256: digit.repeat(64),
-            ..Default::default()
-        };
-        let former = Variant::Image(image("http://***@a.example/os", "1"));
+    fn a_new_instance_needs_a_whole_image() {
         let checksum = OsArgs { sha256: Some("2".repeat(64)), ..OsArgs::default() };
-        let url = OsArgs { image: Some(" http://b.example/os ".into()), ..OsArgs::default() };
-        assert_eq!(checksum.disk_image(Some(&former)), Ok(image("http://***@a.example/os", "2")));
-        assert_eq!(url.disk_image(Some(&former)), Ok(image("http://b.example/os", "1")));
-        assert_eq!(checksum.disk_image(None).unwrap_err(), "--sha256 needs --image");
-        assert!(url.disk_image(None).unwrap_err().starts_with("--image needs --sha256"));
+        let url = OsArgs { image: Some("http://b.example/os".into()), ..OsArgs::default() };
+        assert!(checksum.check_complete().unwrap_err().to_string().contains("--sha256 needs --image"));
+        assert!(url.check_complete().unwrap_err().to_string().contains("--image needs --sha256"));
+        assert!(OsArgs { image: Some("debian".into()), ..OsArgs::default() }.check_complete().is_ok());
     }
 }

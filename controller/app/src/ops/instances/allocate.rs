@@ -62,6 +62,14 @@ pub(in crate::ops) enum InstanceNames {
     Unique,
 }
 
+/// Whether an instance may get another prefix of its VPC than its config names.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(in crate::ops) enum Prefixes {
+    AsNamed,
+    /// Its tenant has named only the VPC.
+    AnyWithRoom,
+}
+
 /// A request whose fields are valid by themselves.
 #[derive(Clone)]
 struct Allocation {
@@ -143,7 +151,7 @@ impl Operations {
     ) -> Result<Vec<forge::Instance>, DetailedError> {
         caller.require(Permission::ManageInstances)?;
         caller.leave_to_operators("instance_requests", true, "choosing hosts")?;
-        self.allocate_together(caller, requests, InstanceNames::Any).await
+        self.allocate_together(caller, requests, InstanceNames::Any, Prefixes::AsNamed).await
     }
 
     /// The same for hosts that the caller may not have chosen itself.
@@ -152,6 +160,7 @@ impl Operations {
         caller: &Caller,
         requests: Vec<forge::InstanceAllocationRequest>,
         names: InstanceNames,
+        prefixes: Prefixes,
     ) -> Result<Vec<forge::Instance>, DetailedError> {
         if requests.len() > MAX_BATCH_SIZE {
             return Err(invalid_field("instance_requests", format_args!("more than {MAX_BATCH_SIZE} instances")));
@@ -166,8 +175,7 @@ impl Operations {
         let mut tx = self.begin(caller).await?;
         for (index, one) in wanted.into_iter().enumerate() {
             let mut one = Allocation { spared: Arc::clone(&spared), ..one };
-            // Only servers have unique names, and their tenants have not chosen a prefix.
-            if names == InstanceNames::Unique {
+            if prefixes == Prefixes::AnyWithRoom {
                 choose_prefix_with_room(&mut tx, &mut one.network).await?;
                 one.config.network = Some(one.network.clone());
             }
@@ -185,7 +193,11 @@ impl Operations {
     }
 
     /// Returns the host that a request names. Only a caller who may read hosts can give a name in place of the id.
-    fn named_host(&self, caller: &Caller, named: Option<&common::MachineId>) -> Result<MachineId, DetailedError> {
+    pub(in crate::ops) fn named_host(
+        &self,
+        caller: &Caller,
+        named: Option<&common::MachineId>,
+    ) -> Result<MachineId, DetailedError> {
         let parsed = parse_machine_id("machine_id", named);
         if parsed.is_err()
             && caller.role().has(Permission::Read)
@@ -201,6 +213,19 @@ impl Operations {
         Ok(host)
     }
 
+    /// Checks the config of a new instance by itself, brings it into its stored form, and returns its tenant.
+    pub(in crate::ops) fn admit_new_config(
+        &self,
+        caller: &Caller,
+        config: &mut forge::InstanceConfig,
+    ) -> Result<TenantName, DetailedError> {
+        scope_config(caller, config, None)?;
+        let tenant = check_config(config)?;
+        normalize_os(config, None)?;
+        self.check_fulfilled(config, None)?;
+        Ok(tenant)
+    }
+
     /// Checks all of a request that does not depend on the state of its host.
     fn allocation(
         &self,
@@ -209,10 +234,7 @@ impl Operations {
     ) -> Result<Allocation, DetailedError> {
         let host = self.named_host(caller, request.machine_id.as_ref())?;
         let mut config = request.config.ok_or_else(|| invalid_field("config", "is missing"))?;
-        scope_config(caller, &mut config, None)?;
-        let tenant = check_config(&config)?;
-        normalize_os(&mut config, None)?;
-        self.check_fulfilled(&config, None)?;
+        let tenant = self.admit_new_config(caller, &mut config)?;
         let network = config.network.clone().ok_or_else(|| invalid_field("config.network", "is missing"))?;
         let metadata = check_metadata(request.metadata.unwrap_or_default())?;
         let id = request.instance_id.as_ref().map(|id| parse_instance_id("instance_id", Some(id))).transpose()?;
@@ -397,6 +419,7 @@ async fn check_unique(tx: &mut Tx, added: &[&Instance]) -> Result<(), DetailedEr
     let Some(first) = added.first() else { return Ok(()) };
     let mut others = tx.instances_using(Used::Tenant(&first.tenant)).await?;
     others.retain(|other| other.deletion_requested_at.is_none() && added.iter().all(|one| one.id != other.id));
+    others.retain(|other| !other.metadata.name.is_empty());
     let is_taken =
         |one: &&&Instance| others.iter().any(|other| other.metadata.name.eq_ignore_ascii_case(&one.metadata.name));
     let Some(one) = added.iter().find(is_taken) else { return Ok(()) };

@@ -67,7 +67,7 @@ pub(super) fn normalize_os(
 }
 
 /// `parent` is the beginning of the fields' names in errors.
-pub(super) fn normalize_image(image: &mut forge::DiskImage, parent: &str) -> Result<(), DetailedError> {
+pub(in crate::ops) fn normalize_image(image: &mut forge::DiskImage, parent: &str) -> Result<(), DetailedError> {
     let at = |field: &str| format!("{parent}{field}");
     let url = ImageUrl::parse(&image.url).map_err(|error| invalid_field(&at("url"), error))?;
     url.expose().clone_into(&mut image.url);

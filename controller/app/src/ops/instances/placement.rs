@@ -32,7 +32,7 @@ const MAX_CAUSES: usize = 5;
 
 /// The hosts that are free but were not allocated.
 #[derive(Default)]
-struct SkippedHosts {
+pub(in crate::ops) struct SkippedHosts {
     states: BTreeSet<String>,
     causes: BTreeMap<String, usize>,
 }
@@ -131,8 +131,7 @@ impl Operations {
                     cause
                 }
             };
-            skipped.states.insert(record.life.state.to_string());
-            *skipped.causes.entry(cause).or_default() += 1;
+            skipped.add(&record, cause);
         }
         if let Some(refusal) = full.into_values().next() {
             return Err(refusal);
@@ -247,7 +246,7 @@ pub(super) fn tenant_of<'a>(caller: &'a Caller, request: &'a forge::InstanceAllo
 }
 
 /// Whether a host has no instance, and has the type and the DPUs that a request needs.
-fn fits(record: &HostRecord, request: &forge::InstanceAllocationRequest) -> bool {
+pub(in crate::ops) fn fits(record: &HostRecord, request: &forge::InstanceAllocationRequest) -> bool {
     let network = request.config.as_ref().and_then(|config| config.network.as_ref());
     let positions = network.iter().flat_map(|network| &network.interfaces).map(|one| one.device_instance as usize);
     record.instance.is_none()
@@ -261,7 +260,16 @@ fn wanted_type(request: &forge::InstanceAllocationRequest) -> Option<&str> {
 }
 
 impl SkippedHosts {
-    fn describe(self, request: &forge::InstanceAllocationRequest) -> String {
+    pub(in crate::ops) fn add(&mut self, record: &HostRecord, cause: String) {
+        self.states.insert(record.life.state.to_string());
+        *self.causes.entry(cause).or_default() += 1;
+    }
+
+    pub(in crate::ops) fn is_empty(&self) -> bool {
+        self.causes.is_empty()
+    }
+
+    pub(in crate::ops) fn describe(self, request: &forge::InstanceAllocationRequest) -> String {
         let of_type = if wanted_type(request).is_some() { " of that type" } else { "" };
         let hosts: usize = self.causes.values().sum();
         if hosts == 0 {

@@ -50,17 +50,7 @@ impl Operations {
             tx.put_request(&instance.host, &self.reinstallation(&record, asked(RequestKind::CustomIpxe))?).await?;
             causes.push("reinstallation requested");
         }
-        let updates = unapproved_updates(&record, self.queries.switches());
-        if request.apply_updates_on_reboot && !updates.is_empty() {
-            for (mut update, _) in updates {
-                let was_automatic = update.arguments.remove(Request::AUTOMATIC).is_some();
-                if was_automatic || record.request(update.kind).is_none() {
-                    update.arguments.insert(Request::OFFERED.to_owned(), "true".to_owned());
-                }
-                update.arguments.insert("approved".to_owned(), "true".to_owned());
-                tx.put_request(&instance.host, &update).await?;
-            }
-            crate::network::renew_for_site_image(&mut tx, &record, now).await?;
+        if request.apply_updates_on_reboot && self.approve_updates(&mut tx, &record, now).await? {
             causes.push("pending updates approved");
         }
         // Each of the others restarts the host.
@@ -73,6 +63,29 @@ impl Operations {
         tx.note_instance(&instance, &cause, &caller.to_string(), now).await?;
         tx.describe_for(&instance.tenant, format!("instance {}: {cause}", instance.id_and_name()));
         Ok(tx.commit().await?)
+    }
+
+    /// Stores the tenant's consent to the updates that are pending now. Returns false if there are none.
+    pub(in crate::ops) async fn approve_updates(
+        &self,
+        tx: &mut Tx,
+        record: &HostRecord,
+        now: Timestamp,
+    ) -> Result<bool, OpError> {
+        let updates = unapproved_updates(record, self.queries.switches());
+        if updates.is_empty() {
+            return Ok(false);
+        }
+        for (mut update, _) in updates {
+            let was_automatic = update.arguments.remove(Request::AUTOMATIC).is_some();
+            if was_automatic || record.request(update.kind).is_none() {
+                update.arguments.insert(Request::OFFERED.to_owned(), "true".to_owned());
+            }
+            update.arguments.insert("approved".to_owned(), "true".to_owned());
+            tx.put_request(&record.host.id, &update).await?;
+        }
+        crate::network::renew_for_site_image(tx, record, now).await?;
+        Ok(true)
     }
 
     /// Refuses a restart or a reinstallation that the host cannot begin now. `subject` names the instance in refusals.

@@ -3,10 +3,7 @@
 use std::collections::BTreeSet;
 
 use fleet::Instance;
-use proto::{
-    common,
-    forge::{self, instance_operating_system_config::Variant},
-};
+use proto::{common, forge};
 use sha2::{Digest as _, Sha256};
 
 use super::{
@@ -20,8 +17,7 @@ use crate::ops::{
     error::OpError,
     fields::required_text,
     reason::Reason,
-    tenant_name::{ScopedName, TenantFilter, TenantName},
-    tenants::capacity::rented_hosts,
+    tenant_name::{ScopedName, TenantName},
 };
 
 impl Operations {
@@ -112,33 +108,6 @@ impl Operations {
         }
         Ok(())
     }
-
-    /// What a caller should know of an allocation that will be accepted all the same.
-    #[must_use]
-    pub fn allocation_warning(&self, caller: &Caller, request: &forge::InstanceAllocationRequest) -> Option<String> {
-        let tenant = tenant_of(caller, request);
-        let mut keys = BTreeSet::new();
-        let twice =
-            request.metadata.iter().flat_map(|metadata| &metadata.labels).find(|label| !keys.insert(&label.key));
-        let twice = twice.map(|label| format!("the label `{}` is given twice", label.key.escape_default()));
-        let shared = request.config.as_ref().and_then(hostname).and_then(|name| {
-            let hosts = rented_hosts(&*self.cached_now()?, caller, &TenantFilter::Only(TenantName::new(tenant)));
-            let mut others = hosts.iter().filter_map(|record| record.instance.as_ref());
-            let other = others.find(|other| {
-                other.deletion_requested_at.is_none()
-                    && hostname(&other.config).is_some_and(|it| it.eq_ignore_ascii_case(name))
-            })?;
-            Some(format!("instance {} has the host name `{}` too", other.id, name.escape_default()))
-        });
-        let image = match request.config.as_ref().and_then(|config| config.os.as_ref()?.variant.as_ref()) {
-            Some(Variant::Image(image)) => crate::input::image_format::doubt(&image.url),
-            _ => None,
-        };
-        [self.new_tenant_warning(caller, tenant), shared, twice, image]
-            .into_iter()
-            .flatten()
-            .reduce(|all, one| format!("{all}; {one}"))
-    }
 }
 
 fn derived_id(source: &serde_json::Value) -> common::InstanceId {
@@ -173,6 +142,6 @@ fn partitions(config: &forge::InstanceConfig) -> BTreeSet<String> {
     of_ports.chain(&infiniband.all_ports_partition_id).map(|id| id.value.to_lowercase()).collect()
 }
 
-fn hostname(config: &forge::InstanceConfig) -> Option<&str> {
+pub(super) fn hostname(config: &forge::InstanceConfig) -> Option<&str> {
     config.tenant.as_ref()?.hostname.as_deref().filter(|name| !name.is_empty())
 }

@@ -19,6 +19,13 @@ pub(in crate::ops) const PROTECTED: &str = "rackgate/protected";
 /// This label holds the name of the image, of which the config has only the URL and the checksum.
 pub(in crate::ops) const IMAGE_NAME: &str = "rackgate/image";
 
+/// Says whether the sender of an update knows what [`IMAGE_NAME`] means.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(in crate::ops) enum ImageLabel {
+    MayBeOutdated,
+    IsCurrent,
+}
+
 /// Returns true if the instance with this metadata can be neither deleted nor reinstalled.
 #[must_use]
 pub fn is_protected(metadata: &forge::Metadata) -> bool {
@@ -39,12 +46,13 @@ pub(super) fn metadata_after_update(
     before: &Instance,
     config: &forge::InstanceConfig,
     sent: Option<forge::Metadata>,
+    image_label: ImageLabel,
 ) -> Result<forge::Metadata, OpError> {
     let mut metadata = sent.unwrap_or_else(|| before.metadata.clone());
     if metadata.labels.iter().all(|label| label.key != PROTECTED) {
         metadata.labels.extend(before.metadata.labels.iter().find(|label| label.key == PROTECTED).cloned());
     }
-    if image_checksum(config) != image_checksum(&before.config) {
+    if image_label == ImageLabel::MayBeOutdated && image_checksum(config) != image_checksum(&before.config) {
         metadata.labels.retain(|label| label.key != IMAGE_NAME);
     }
     if !is_protected(&metadata) {

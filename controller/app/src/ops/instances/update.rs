@@ -31,7 +31,7 @@ use super::{
     lookup::known_instance,
     os::{follow_update, keep_unsent_os, normalize_os},
     pending_update::{check_replacement, renew_host_network},
-    reserved_labels::metadata_after_update,
+    reserved_labels::{ImageLabel, metadata_after_update},
     services::{change_services, wanted_services},
     tenant_view::tenant_view,
 };
@@ -77,6 +77,16 @@ impl Operations {
         caller: &Caller,
         request: forge::InstanceConfigUpdateRequest,
     ) -> Result<forge::Instance, DetailedError> {
+        self.update_instance_as(caller, request, ImageLabel::MayBeOutdated).await
+    }
+
+    /// Works like [`Self::update_instance_detailed`], also for a caller that keeps the name of the image up to date.
+    pub(in crate::ops) async fn update_instance_as(
+        &self,
+        caller: &Caller,
+        request: forge::InstanceConfigUpdateRequest,
+        image_label: ImageLabel,
+    ) -> Result<forge::Instance, DetailedError> {
         caller.require(Permission::ManageInstances)?;
         let id = parse_instance_id("instance_id", request.instance_id.as_ref())?;
         let wanted_version = parse_version("if_version_match", request.if_version_match.as_deref())?;
@@ -96,7 +106,7 @@ impl Operations {
         let mut tx = self.begin(caller).await?;
         let before = known_instance(&mut tx, caller, id).await?;
         let normalized = self.normalize_update(&mut tx, &mut config, &tenant, &before).await;
-        let metadata = metadata_after_update(&before, &config, metadata)?;
+        let metadata = metadata_after_update(&before, &config, metadata, image_label)?;
         let is_changed = before.config != config || before.metadata != metadata;
         // A request that is repeated after a timeout has an outdated version, but changes nothing.
         if let Some(wanted) = wanted_version

@@ -19,16 +19,18 @@
 
 use std::collections::BTreeMap;
 
+use fleet::Instance;
 use proto::{
     forge,
     tenants::{ReturnBrokenServerRequest, Server, ServerRef, UpdateServerRequest},
 };
 
 use super::{
-    errors::with_server_field,
+    errors::{with_network_field, with_server_field, within_next_system},
     find::{find_server, no_such_server},
     labels::{PROTECTED, check_unreserved, set_label},
     request::{resolve_partition, resolve_security_group},
+    system::with_system,
     unchanged::check_unchanged,
 };
 use crate::ops::{
@@ -37,11 +39,12 @@ use crate::ops::{
     context::Operations,
     detailed_error::DetailedError,
     fields::{check_description, check_label_count, check_version, parse_version, required_text},
+    instances::reserved_labels::ImageLabel,
     tenant_name::{TenantFilter, TenantName},
 };
 
 impl Operations {
-    /// Changes the security group, the partition, the labels or the protection of a server. The rest stays.
+    /// Changes what a request names of a server. The rest stays, and so does its disk.
     pub async fn update_server_detailed(
         &self,
         caller: &Caller,
@@ -59,7 +62,17 @@ impl Operations {
         check_unchanged(&cache, request, &instance, &shown)?;
 
         let tenant = TenantName::new(&instance.tenant);
-        let mut config = instance.config;
+        let Instance { mut config, mut metadata, .. } = match &request.next_system {
+            Some(system) => with_system(&cache, &instance, system).map_err(within_next_system)?,
+            None => instance.clone(),
+        };
+        if let Some(os) = &mut config.os {
+            // The update of an instance keeps the keys unless it has a list of them.
+            os.ssh_keys.get_or_insert_default();
+        }
+        if request.network.is_some() {
+            config.network.clone_from(&request.network);
+        }
         if let Some(name) = &request.security_group {
             config.network_security_group_id = resolve_security_group(&cache, caller, &tenant, name)?;
         }
@@ -68,7 +81,6 @@ impl Operations {
         {
             config.infiniband = resolve_partition(&cache, &tenant, name)?;
         }
-        let mut metadata = instance.metadata;
         change_labels(&mut metadata.labels, request);
 
         let read_version = sent_version.unwrap_or(instance.config_version).to_string();
@@ -78,12 +90,16 @@ impl Operations {
             config: Some(config),
             metadata: Some(metadata),
         };
-        let outcome = Box::pin(self.update_instance_detailed(caller, update)).await;
+        let outcome = Box::pin(self.update_instance_as(caller, update, ImageLabel::IsCurrent)).await;
         // The cache is live, so this reads the instance as it is after the update.
         let current = find_server(&cache, caller, &TenantFilter::Only(tenant), &instance.id.to_string())?;
         if let Err(refusal) = outcome {
             check_version(&read_version, current.config_version)?;
-            return Err(with_server_field(refusal));
+            return Err(if request.network.is_some() {
+                with_network_field(refusal)
+            } else {
+                with_server_field(refusal)
+            });
         }
         self.server_detailed(caller, &ServerRef { server: instance.id.to_string(), tenant: instance.tenant }).await
     }

@@ -29,26 +29,25 @@ use proto::{
 };
 
 use super::{
-    errors::with_server_field,
     existing::{completed_from, is_member, wanted_servers},
     labels::{REQUEST_DIGEST, new_label},
-    neighbours::Location,
+    order::Order,
     placement::Demand,
-    request::{allocation_template, request_digest, resolve_instance_type, server_names},
+    request::{hostname_of, request_digest, server_names},
 };
 use crate::ops::{
-    bounds::{WantedInstances, check_key_count},
+    bounds::check_key_count,
     caller::{Caller, Permission},
     context::Operations,
     detailed_error::{DetailedError, invalid_field},
     error::OpError,
-    fields::{check_label_count, check_metadata, instance_id, required_text, short_text},
-    instances::allocate::InstanceNames,
-    tenant_name::TenantName,
-    tenants::{
-        accounts::{check_quota, check_tenant_exists},
-        capacity::hosts_of,
+    fields::{check_label_count, instance_id, required_text, short_text},
+    instances::{
+        allocate::InstanceNames,
+        warnings::{joined, system_warning},
     },
+    tenant_name::TenantName,
+    tenants::{accounts::check_tenant_exists, capacity::hosts_of},
 };
 
 /// How many placements are tried before the request fails. Each try holds the database's writer.
@@ -62,21 +61,15 @@ impl Operations {
         request: &CreateServersRequest,
     ) -> Result<Vec<Server>, DetailedError> {
         caller.require(Permission::ManageInstances)?;
-        let tenant =
-            caller.tenant_for("tenant", &request.tenant)?.ok_or_else(|| invalid_field("tenant", "is missing"))?;
-        required_text("tenant", tenant.as_str())?;
+        let tenant = requested_tenant(caller, request)?;
         let names = server_names(request)?;
-        // `same` is `rack` or the key of a label, in which all chosen hosts must agree.
-        short_text("same", &request.same)?;
-        short_text("placement_group", &request.placement_group)?;
-        short_text("beside", &request.beside)?;
-        short_text("request_id", &request.request_id)?;
-        check_label_count(request.labels.len())?;
-        check_key_count(request.ssh_keys.len())?;
 
         let placing = self.placing.lock().await;
         let cache = self.store.cached().await?;
-        check_tenant_exists(&cache, caller, &tenant)?;
+        // A host on the site's own network needs no VPC, so its allocation can be the first that names its tenant.
+        if request.network.as_ref().is_none_or(|network| !network.auto) {
+            check_tenant_exists(&cache, caller, &tenant)?;
+        }
         let ids = Box::pin(self.create_missing_servers(&cache, caller, &tenant, &names, request)).await?;
         drop(placing);
 
@@ -108,19 +101,6 @@ impl Operations {
         }
         let mut created = created.into_iter();
         Ok(wanted.iter().filter_map(|server| server.existing.or_else(|| created.next())).collect())
-    }
-
-    /// Refuses a template that is too large, before it is copied for each of `count` servers.
-    fn check_template(
-        &self,
-        cache: &SiteCache,
-        caller: &Caller,
-        template: &forge::InstanceAllocationRequest,
-        count: usize,
-    ) -> Result<(), DetailedError> {
-        let metadata = &check_metadata(template.metadata.clone().unwrap_or_default())?;
-        let Some(config) = &template.config else { return Ok(()) };
-        self.check_instance_bounds(caller, cache, WantedInstances { config, metadata, count, former: None })
     }
 
     /// Returns the request with what it takes over from the group that it grows, if it grows one.
@@ -156,60 +136,83 @@ impl Operations {
         }
         let digest = request_digest(request);
         let request = &self.completed_request(cache, caller, request, live);
-        let location = &Location::of_request(cache, caller, tenant, request, live)?;
-        let instance_type = &resolve_instance_type(cache, &request.r#type)?;
-        let mut template = allocation_template(cache, caller, tenant, instance_type, request)?;
-        template.metadata.get_or_insert_default().labels.push(new_label(REQUEST_DIGEST, &digest));
-        self.check_template(cache, caller, &template, names.len()).map_err(with_server_field)?;
-        if let Some(record) = cache.tenants.get(tenant.as_str()).pop() {
-            let rented = self.count_of(cache, tenant, instance_type);
-            check_quota(&record, instance_type, rented, names.len())?;
-        }
+        let mut order = self.order(cache, caller, tenant, request, names.len(), live)?;
+        order.template.metadata.get_or_insert_default().labels.push(new_label(REQUEST_DIGEST, &digest));
+        order.keep_types_within_quota(cache, |instance_type| self.count_of(cache, tenant, instance_type))?;
 
-        let mut demand = Demand {
-            tenant,
-            count: names.len(),
-            instance_type,
-            location,
-            config: template.config.as_ref(),
-            excluded_hosts: BTreeSet::new(),
-        };
+        let mut demand = Demand { order: &order, excluded_hosts: BTreeSet::new() };
         // If the hosts run out, the reason why the last one refused tells the client more than "no capacity".
         let mut last_refusal = None;
         for _ in 0..MAX_TRIES {
-            let hosts = match self.place(cache, &demand).await {
+            let hosts = match self.place(cache, caller, &demand).await {
                 Ok(hosts) => hosts,
                 Err(error) => return Err(last_refusal.unwrap_or(error)),
             };
-            let requests = hosts.iter().zip(names).map(|(host, name)| allocation_for(&template, host, name)).collect();
-            let refusal = match self.allocate_together(caller, requests, InstanceNames::Unique).await {
+            let requests = hosts.iter().zip(names).map(|(host, name)| allocation_for(&order, request, host, name));
+            let allocated = self.allocate_together(caller, requests.collect(), InstanceNames::Unique, order.prefixes);
+            let refusal = match allocated.await {
                 Ok(instances) => return Ok(instance_ids(&instances)?),
                 Err(refusal) => refusal,
             };
-            let OpError::InBatch { index, error } = refusal.error() else { return Err(with_server_field(refusal)) };
+            let OpError::InBatch { index, error } = refusal.error() else { return Err(order.with_own_field(refusal)) };
             demand.excluded_hosts.extend(hosts.get(*index).cloned());
             match **error {
+                OpError::HostTaken { .. } | OpError::Unallocatable { .. } if order.host.is_some() => {
+                    return Err(refusal.without_batch().about("host"));
+                }
                 // These errors name the host, of which a tenant is told nothing.
                 OpError::HostTaken { .. } | OpError::Unallocatable { .. } => {}
                 // This host cannot fulfil the config, but another one may.
-                OpError::FailedPrecondition(_) => last_refusal = Some(with_server_field(refusal)),
-                _ => return Err(with_server_field(refusal)),
+                OpError::FailedPrecondition(_) if order.host.is_none() => {
+                    last_refusal = Some(order.with_own_field(refusal))
+                }
+                _ => return Err(order.with_own_field(refusal)),
             }
         }
         Err(last_refusal.unwrap_or_else(|| demand.no_capacity()))
     }
+
+    /// Returns what a caller should know of a request for servers that will be accepted all the same.
+    #[must_use]
+    pub fn creation_warning(&self, caller: &Caller, request: &CreateServersRequest) -> Option<String> {
+        let tenant = caller.tenant().unwrap_or(&request.tenant);
+        let hostname = request.hostname.as_deref().filter(|hostname| !hostname.is_empty());
+        let own_name = Some(request.name.as_str()).filter(|name| !name.is_empty());
+        joined([
+            self.new_tenant_warning(caller, tenant),
+            hostname.and_then(|hostname| self.shared_hostname_warning(caller, tenant, hostname, own_name)),
+            system_warning(&request.user_data, request.install.as_ref()),
+        ])
+    }
 }
 
-/// Completes the template for one server, whose name is also its host name.
+/// Checks the fields of a request that need no look at the site, and returns its tenant.
+pub(super) fn requested_tenant(caller: &Caller, request: &CreateServersRequest) -> Result<TenantName, DetailedError> {
+    let tenant = caller.tenant_for("tenant", &request.tenant)?.ok_or_else(|| invalid_field("tenant", "is missing"))?;
+    required_text("tenant", tenant.as_str())?;
+    caller.leave_to_operators("host", !["", proto::ANY_HOST].contains(&request.host.as_str()), "choosing a host")?;
+    caller.leave_to_operators("allow_unhealthy", request.allow_unhealthy, "taking an unhealthy host")?;
+    short_text("host", &request.host)?;
+    short_text("same", &request.same)?;
+    short_text("placement_group", &request.placement_group)?;
+    short_text("beside", &request.beside)?;
+    short_text("request_id", &request.request_id)?;
+    check_label_count(request.labels.len())?;
+    check_key_count(request.ssh_keys.len())?;
+    Ok(tenant)
+}
+
+/// Completes the template for one server.
 fn allocation_for(
-    template: &forge::InstanceAllocationRequest,
+    order: &Order,
+    request: &CreateServersRequest,
     host: &MachineId,
     name: &str,
 ) -> forge::InstanceAllocationRequest {
-    let mut request = forge::InstanceAllocationRequest { machine_id: Some(host.into()), ..template.clone() };
-    name.clone_into(&mut request.metadata.get_or_insert_default().name);
-    request.config.get_or_insert_default().tenant.get_or_insert_default().hostname = Some(name.to_owned());
-    request
+    let mut allocation = forge::InstanceAllocationRequest { machine_id: Some(host.into()), ..order.template.clone() };
+    name.clone_into(&mut allocation.metadata.get_or_insert_default().name);
+    allocation.config.get_or_insert_default().tenant.get_or_insert_default().hostname = hostname_of(request, name);
+    allocation
 }
 
 fn instance_ids(instances: &[forge::Instance]) -> Result<Vec<InstanceId>, OpError> {

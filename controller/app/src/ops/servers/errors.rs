@@ -10,10 +10,17 @@ use crate::ops::{
 };
 
 /// Each entry has the beginning of an instance's field, and the server's field for it. The first match counts.
-const SERVER_FIELDS: [(&str, &str); 8] = [
+const SERVER_FIELDS: &[(&str, &str)] = &[
     ("config.os.image", "image"),
     ("config.os.ssh_keys", "ssh_keys"),
     ("config.os.user_data", "user_data"),
+    ("config.os", "install"),
+    ("config.dpu_extension_services", "services"),
+    ("config.tenant.hostname", "hostname"),
+    ("config.tenant", "tenant"),
+    ("machine_id", "host"),
+    ("instance_type_id", "type"),
+    ("metadata.name", "name"),
     ("config.infiniband", "partition"),
     ("config.network_security_group_id", "security_group"),
     ("config.network", "vpc"),
@@ -29,11 +36,40 @@ pub(super) fn with_server_field(refusal: DetailedError) -> DetailedError {
     let Some((_, server_field)) = SERVER_FIELDS.iter().find(|(start, _)| fault.field.starts_with(start)) else {
         return refusal;
     };
+    renamed(refusal, server_field)
+}
+
+/// Works like [`with_server_field`] for a request that has `network` in place of `vpc`.
+pub(super) fn with_network_field(refusal: DetailedError) -> DetailedError {
+    let refusal = refusal.without_batch();
+    let field = refusal.field().and_then(|field| field.strip_prefix("config.")).unwrap_or_default().to_owned();
+    if field == "network" || field.starts_with("network.") {
+        renamed(refusal, &field)
+    } else {
+        with_server_field(refusal)
+    }
+}
+
+/// Returns the refusal of a system with the path that its field has in an update.
+pub(super) fn within_next_system(refusal: DetailedError) -> DetailedError {
+    let Some(field) = refusal.field().map(|field| format!("next_system.{field}")) else { return refusal };
+    renamed(refusal, &field)
+}
+
+fn renamed(refusal: DetailedError, server_field: &str) -> DetailedError {
+    let Some(fault) = refusal.fault() else { return refusal };
     match refusal.error() {
+        OpError::PermissionDenied(_) => field_error(OpError::PermissionDenied, server_field, &fault.why),
         OpError::InvalidArgument(_) => field_error(OpError::InvalidArgument, server_field, &fault.why),
         OpError::FailedPrecondition(_) => field_error(OpError::FailedPrecondition, server_field, &fault.why),
         error if error.is_because(Reason::InUse) => {
             field_error(OpError::FailedPrecondition, server_field, &fault.why).because(Reason::InUse)
+        }
+        error if error.is_because(Reason::UnknownName) => {
+            field_error(OpError::InvalidArgument, server_field, &fault.why).because(Reason::UnknownName)
+        }
+        error if error.is_because(Reason::NameTaken) => {
+            field_error(OpError::AlreadyExists, server_field, &fault.why).because(Reason::NameTaken)
         }
         _ => DetailedError::from(OpError::from(refusal)).about(server_field),
     }

@@ -10,12 +10,15 @@
 //! A client that asks for `web` with another image must not be handed the old `web` as if it were what it asked for.
 
 use fleet::{Instance, InstanceId};
-use proto::tenants::{CreateServersRequest, Server};
+use proto::{
+    forge,
+    tenants::{CreateServersRequest, Server},
+};
 
 use super::{
-    labels::{REQUEST_DIGEST, REQUEST_NAME, label},
+    labels::{GIVEN_NETWORK, REQUEST_DIGEST, REQUEST_NAME, label},
     request::request_digest,
-    system::user_data_of,
+    system::{install_options_of, script_of, user_data_of},
 };
 use crate::{
     input::user_data,
@@ -40,8 +43,26 @@ pub(super) fn is_member(instance: &Instance, group: &str) -> bool {
 
 /// Fills what a request to grow leaves out from a server of its group. Otherwise a forgotten field could leave the new
 /// servers in another rack, or without their security group.
-pub(super) fn completed_from(request: &CreateServersRequest, model: &Instance, shown: Server) -> CreateServersRequest {
+pub(super) fn completed_from(
+    request: &CreateServersRequest,
+    model: &Instance,
+    mut shown: Server,
+) -> CreateServersRequest {
     let mut completed = request.clone();
+    if request.network.is_none() && request.vpc.is_empty() && label(model, GIVEN_NETWORK).is_some() {
+        completed.network = model.config.network.clone().map(without_addresses);
+    }
+    if completed.network.is_some() {
+        shown.vpc.clear();
+    }
+    match &request.install {
+        Some(install) if !install.url.is_empty() || !install.ipxe_script.is_empty() => shown.image.clear(),
+        None if request.image.is_empty() => completed.install = install_options_of(model, &shown.image),
+        _ => {}
+    }
+    if completed.services.is_none() {
+        completed.services.clone_from(&model.config.dpu_extension_services);
+    }
     for (field, value) in [
         (&mut completed.r#type, shown.r#type),
         (&mut completed.same, shown.same),
@@ -65,6 +86,17 @@ pub(super) fn completed_from(request: &CreateServersRequest, model: &Instance, s
     completed
 }
 
+/// The addresses that were chosen for one server cannot be another's.
+fn without_addresses(mut network: forge::InstanceNetworkConfig) -> forge::InstanceNetworkConfig {
+    for interface in &mut network.interfaces {
+        interface.ip_address = None;
+        if let Some(ipv6) = &mut interface.ipv6_interface_config {
+            ipv6.ip_address = None;
+        }
+    }
+    network
+}
+
 /// Returns the servers that a request asks for. Unless it grows a group, either all of them exist or none. `live` are
 /// the tenant's instances that are not being released.
 pub(super) fn wanted_servers(
@@ -74,16 +106,19 @@ pub(super) fn wanted_servers(
 ) -> Result<Vec<WantedServer>, DetailedError> {
     let mut holders = live.to_vec();
     holders.retain(|instance| holds_a_name(instance, &request.name, names));
-    if holders.is_empty() {
+    // Servers without a name cannot be told apart, so each request for one is new.
+    if holders.is_empty() || request.name.is_empty() {
         return Ok(among(names, &[]));
     }
     let digest = request_digest(request);
-    // The digest leaves the user data out.
+    // The digest leaves out the user data and the script.
     let user_data = user_data::cleaned(&request.user_data);
     let mut own = holders.clone();
     own.retain(|holder| label(holder, REQUEST_DIGEST) == Some(digest.as_str()));
     let inherits_user_data = request.grow && user_data.is_empty();
     own.retain(|holder| inherits_user_data || user_data_of(holder) == user_data);
+    let script = request.install.as_ref().map_or("", |install| &install.ipxe_script);
+    own.retain(|holder| script.is_empty() || script_of(holder) == script);
 
     if request.grow {
         let wanted = grown_group(&request.name, names, &holders)?;

@@ -26,6 +26,8 @@ pub(super) const SAME: &str = "rackgate/same";
 pub(super) const BESIDE: &str = "rackgate/beside";
 /// This label holds the request's `placement_group`.
 pub(super) const PLACEMENT_GROUP: &str = "rackgate/placement-group";
+/// A server has this label if its request has described the interfaces in full.
+pub(super) const GIVEN_NETWORK: &str = "rackgate/network";
 /// The name of an SSH key follows this. The label holds the digest of the public key that the name stood for.
 pub(super) const KEY_NAME_PREFIX: &str = "rackgate/key/";
 

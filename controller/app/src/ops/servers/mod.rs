@@ -13,6 +13,7 @@
 //! # Order of steps
 //!
 //! 1. `request` turns the names in a request into an instance's config, with `system` for the image and the keys.
+//!    `order` adds what the hosts must be like.
 //! 2. `existing` finds what a repeated or growing request has already, and `neighbours` where the others must be.
 //!    `placement` proposes hosts, and `create` allocates them. `labels` marks each instance with its request.
 //! 3. `find` resolves the id or name in a later request, for `change`, `power`, `restart` and `list`. `unchanged` checks
@@ -27,9 +28,10 @@ pub(super) mod find;
 mod labels;
 mod list;
 mod neighbours;
+mod order;
 mod placement;
 mod power;
-mod request;
+pub(super) mod request;
 mod restart;
 mod system;
 mod unchanged;

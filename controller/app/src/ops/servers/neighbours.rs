@@ -81,6 +81,11 @@ impl Location {
         }
     }
 
+    /// Returns true if the servers may be on this host.
+    pub(super) fn admits(&self, record: &HostRecord) -> bool {
+        self.value_of(record).is_some_and(|value| self.value.as_deref().is_none_or(|settled| settled == value))
+    }
+
     fn join_placement_group(&mut self, cache: &SiteCache, name: &str, live: &[&Instance]) -> Result<(), DetailedError> {
         for neighbour in live.iter().filter(|instance| label(instance, PLACEMENT_GROUP) == Some(name)) {
             let its_key = shared_key(label(neighbour, SAME).unwrap_or_default());

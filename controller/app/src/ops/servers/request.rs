@@ -21,20 +21,23 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use fleet::{SiteCache, Tenant, Vpc};
+use fleet::{IbPartitionId, ImageUrl, SiteCache, Vpc};
 use proto::{
     common,
     forge::{self, instance_interface_config::NetworkDetails},
-    tenants::CreateServersRequest,
+    tenants::{CreateServersRequest, InstallOptions, ServerSystem},
 };
 
 use super::{
-    labels::{BESIDE, PLACEMENT_GROUP, PROTECTED, REQUEST_NAME, SAME, check_unreserved, digest, new_label},
+    labels::{
+        BESIDE, GIVEN_NETWORK, PLACEMENT_GROUP, PROTECTED, REQUEST_NAME, SAME, check_unreserved, digest, new_label,
+    },
     system::SystemEditor,
 };
 use crate::ops::{
     caller::Caller,
     detailed_error::{DetailedError, invalid_field},
+    fields::short_text,
     instances::{allocate::MAX_BATCH_SIZE, named_items::unknown},
     tenant_name::{ScopedName, TenantName},
     vacancies::host_type,
@@ -43,21 +46,47 @@ use crate::ops::{
 /// A host name has 63 bytes at most. This limit leaves room for the longest suffix, `-256`.
 const MAX_NAME_BYTES: usize = 59;
 
+/// Returns true if a name can stand as the host name of its server, and of several.
+#[must_use]
+pub fn is_server_name(name: &str) -> bool {
+    (1..=MAX_NAME_BYTES).contains(&name.len())
+        && name.bytes().all(|byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'-'))
+        && name.trim_matches('-') == name
+}
+
 /// Returns the names of a request's servers: `web` for a single one, and `web-1`, `web-2` and so on for several.
 pub(super) fn server_names(request: &CreateServersRequest) -> Result<Vec<String>, DetailedError> {
     let name = &request.name;
-    let is_valid = (1..=MAX_NAME_BYTES).contains(&name.len())
-        && name.bytes().all(|byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'-'))
-        && name.trim_matches('-') == name;
-    if !is_valid {
+    if request.hostname.is_none() && !is_server_name(name) {
         let rule = format!("must have 1 to {MAX_NAME_BYTES} lower-case letters, digits or `-`, with no `-` at an end");
         return Err(invalid_field("name", rule));
     }
-    match request.count.unwrap_or(1) as usize {
+    short_text("name", name)?;
+    let count = request.count.unwrap_or(1) as usize;
+    if name.is_empty() && (count > 1 || request.grow) {
+        return Err(invalid_field("name", "is needed for several servers"));
+    }
+    match count {
         1 => Ok(vec![name.clone()]),
-        count @ 2..=MAX_BATCH_SIZE => Ok((1..=count).map(|number| format!("{name}-{number}")).collect()),
+        2..=MAX_BATCH_SIZE => Ok((1..=count).map(|number| format!("{name}-{number}")).collect()),
         _ => Err(invalid_field("count", format_args!("must be 1 to {MAX_BATCH_SIZE}"))),
     }
+}
+
+/// Returns the host name for the server of a request that has this name.
+pub(super) fn hostname_of(request: &CreateServersRequest, name: &str) -> Option<String> {
+    match request.hostname.as_deref() {
+        Some("") => None,
+        Some(hostname) => Some(format!("{hostname}{}", name.strip_prefix(&request.name).unwrap_or_default())),
+        // It is the DPU that tells a host its name.
+        None if request.network.as_ref().is_some_and(|network| network.auto) => None,
+        None => Some(name.to_owned()),
+    }
+}
+
+/// Returns what a digest may have of these options: of the URL only what viewers see, and nothing of the script.
+pub(super) fn without_secrets(install: &InstallOptions) -> InstallOptions {
+    InstallOptions { url: ImageUrl::outline(&install.url), ipxe_script: String::new(), ..install.clone() }
 }
 
 /// Returns a digest that is equal for a repeated request. Instances store it, so its input must not change between
@@ -79,6 +108,12 @@ pub(super) fn request_digest(request: &CreateServersRequest) -> String {
         placement_group,
         beside,
         request_id,
+        host,
+        allow_unhealthy,
+        hostname,
+        network,
+        services,
+        install,
         grow: _,
         user_data: _,
         tenant: _,
@@ -98,6 +133,20 @@ pub(super) fn request_digest(request: &CreateServersRequest) -> String {
         sorted_keys,
         sorted_labels
     ]);
+    let has_options = hostname.is_some() || network.is_some() || services.is_some() || install.is_some();
+    if has_options || !host.is_empty() || *allow_unhealthy {
+        let options = serde_json::json!([
+            host,
+            allow_unhealthy,
+            hostname,
+            network,
+            services,
+            install.as_ref().map(without_secrets)
+        ]);
+        return digest(
+            &serde_json::json!([fields, protected, placement_group, beside, request_id, options]).to_string(),
+        );
+    }
     let is_plain = !protected && placement_group.is_empty() && beside.is_empty() && request_id.is_empty();
     if is_plain {
         return digest(&fields.to_string());
@@ -116,28 +165,37 @@ pub(super) fn resolve_instance_type(cache: &SiteCache, name: &str) -> Result<Str
     }
 }
 
-/// Returns what the allocations of a request's servers have in common, which is all but host, name and digest.
+/// Returns what the allocations of a request's servers have in common, which is all but host, type, name and digest.
 pub(super) fn allocation_template(
     cache: &SiteCache,
     caller: &Caller,
     tenant: &TenantName,
-    instance_type: &str,
     request: &CreateServersRequest,
 ) -> Result<forge::InstanceAllocationRequest, DetailedError> {
     let mut labels = instance_labels(request)?;
+    let network = match &request.network {
+        Some(_) if !request.vpc.is_empty() => {
+            return Err(invalid_field("vpc", "cannot be given together with `network`"));
+        }
+        Some(network) => network.clone(),
+        None => resolve_network(cache, caller, tenant, &request.vpc)?,
+    };
     let config = forge::InstanceConfig {
         tenant: Some(forge::TenantConfig { tenant_organization_id: tenant.to_string(), ..Default::default() }),
-        network: Some(resolve_network(cache, caller, tenant, &request.vpc)?),
+        network: Some(network),
+        dpu_extension_services: request.services.clone(),
         network_security_group_id: resolve_security_group(cache, caller, tenant, &request.security_group)?,
         infiniband: resolve_partition(cache, tenant, &request.partition)?,
         os: resolve_operating_system(cache, tenant, request, &mut labels)?,
         ..Default::default()
     };
-    let instance_type_id = if instance_type == Tenant::UNTYPED { None } else { Some(instance_type.to_owned()) };
+    if request.protected && config.os.as_ref().is_some_and(|os| os.run_provisioning_instructions_on_every_boot) {
+        return Err(invalid_field("protected", "a server cannot both be protected and be installed at every boot"));
+    }
     Ok(forge::InstanceAllocationRequest {
         config: Some(config),
         metadata: Some(forge::Metadata { labels, ..Default::default() }),
-        instance_type_id,
+        allow_unhealthy_machine: request.allow_unhealthy,
         ..Default::default()
     })
 }
@@ -149,12 +207,18 @@ fn instance_labels(request: &CreateServersRequest) -> Result<Vec<forge::Label>, 
     for (key, value) in BTreeMap::from_iter(&request.labels) {
         labels.push(new_label(key, value));
     }
-    labels.push(new_label(REQUEST_NAME, &request.name));
-    for (key, value) in [(SAME, &request.same), (BESIDE, &request.beside), (PLACEMENT_GROUP, &request.placement_group)]
-    {
+    for (key, value) in [
+        (REQUEST_NAME, &request.name),
+        (SAME, &request.same),
+        (BESIDE, &request.beside),
+        (PLACEMENT_GROUP, &request.placement_group),
+    ] {
         if !value.is_empty() {
             labels.push(new_label(key, value));
         }
+    }
+    if request.network.is_some() {
+        labels.push(new_label(GIVEN_NETWORK, "given"));
     }
     if request.protected {
         labels.push(new_label(PROTECTED, "true"));
@@ -223,7 +287,8 @@ pub(super) fn resolve_partition(
     }
     let mut usable = cache.partitions.all();
     usable.retain(|partition| tenant.is(&partition.tenant) && !partition.is_terminating);
-    let Some(partition) = usable.iter().find(|partition| partition.metadata.name == name) else {
+    let by_id = usable.iter().find(|partition| name.parse().is_ok_and(|id: IbPartitionId| id == partition.id));
+    let Some(partition) = by_id.or_else(|| usable.iter().find(|partition| partition.metadata.name == name)) else {
         let known = usable.iter().map(|partition| partition.metadata.name.as_str());
         return Err(unknown("partition", "partition", name, known));
     };
@@ -239,12 +304,14 @@ fn resolve_operating_system(
     labels: &mut Vec<forge::Label>,
 ) -> Result<Option<forge::InstanceOperatingSystemConfig>, DetailedError> {
     let mut os = forge::InstanceOperatingSystemConfig::default();
-    let mut editor = SystemEditor { cache, tenant, os: &mut os, labels };
-    editor.set_image(&request.image)?;
-    editor.set_keys(&request.ssh_keys)?;
-    if !request.user_data.is_empty() {
-        os.user_data = Some(request.user_data.clone());
-    }
+    let system = ServerSystem {
+        image: request.image.clone(),
+        ssh_keys: request.ssh_keys.clone(),
+        remove_ssh_keys: false,
+        user_data: Some(request.user_data.clone()),
+        install: request.install.clone(),
+    };
+    SystemEditor { cache, tenant, os: &mut os, labels }.change(&system)?;
     if os == forge::InstanceOperatingSystemConfig::default() {
         return Ok(None);
     }

@@ -17,15 +17,16 @@
 //! 4. Store the request and its key.
 
 use fleet::{HostRecord, Instance, InstanceId, RequestKind, SiteCache};
-use proto::tenants::{ReinstallServerRequest, Server, ServerRef};
+use proto::tenants::{ReinstallServerRequest, Server, ServerRef, ServerSystem};
 use store::Tx;
 use types::Timestamp;
 
 use super::{
     errors::with_server_field,
     find::find_server,
-    labels::{REQUEST_DIGEST, digest},
-    system::{SystemEditor, user_data_of},
+    labels::digest,
+    request::without_secrets,
+    system::{user_data_of, with_system},
 };
 use crate::{
     findings::KeyedRequest,
@@ -37,9 +38,13 @@ use crate::{
         detailed_error::{DetailedError, invalid_field},
         error::OpError,
         fields::{check_version, required_text},
-        instances::{lookup::known_instance, power::new_request},
+        instances::{
+            lookup::known_instance,
+            power::new_request,
+            warnings::{joined, system_warning},
+        },
         reason::Reason,
-        tenant_name::{TenantFilter, TenantName},
+        tenant_name::TenantFilter,
     },
 };
 
@@ -69,6 +74,18 @@ impl Operations {
         self.check_new_system(&cache, caller, &found, request).map_err(with_server_field)?;
         Box::pin(self.request_reinstallation(&cache, caller, found.id, request)).await.map_err(with_server_field)?;
         self.server_detailed(caller, &ServerRef { server: found.id.to_string(), tenant: found.tenant }).await
+    }
+
+    /// Returns what a caller should know of a reinstallation that will be accepted all the same.
+    #[must_use]
+    pub fn reinstallation_warning(&self, caller: &Caller, request: &ReinstallServerRequest) -> Option<String> {
+        let of_consent = || {
+            let tenants = TenantFilter::from_request(&request.tenant);
+            let found = find_server(&*self.cached_now()?, caller, &tenants, &request.server).ok()?;
+            self.consent_warning(caller, &found.id.to_string())
+        };
+        let of_system = system_warning(request.user_data(), request.install.as_ref());
+        joined([of_system, if request.apply_updates { of_consent() } else { None }])
     }
 
     /// Refuses a system that is too large, before the writer is taken.
@@ -119,8 +136,12 @@ impl Operations {
         request: &ReinstallServerRequest,
     ) -> Result<(), DetailedError> {
         // No digest of user data is stored, because viewers could test guesses of secrets against it.
-        let content =
+        let mut content =
             serde_json::json!([request.image, request.ssh_keys, request.remove_ssh_keys, request.user_data.is_some()]);
+        if request.install.is_some() || request.apply_updates {
+            content =
+                serde_json::json!([content, request.install.as_ref().map(without_secrets), request.apply_updates]);
+        }
         let keyed = keyed_request(caller, id, &content.to_string())?;
         let mut tx = self.begin(caller).await?;
         let before = known_instance(&mut tx, caller, id).await?;
@@ -146,43 +167,42 @@ impl Operations {
         let instance = self.store_operating_system(&mut tx, &before, wanted, now).await?;
         let record = tx.host_record(&instance.host).await?;
         let asked = self.reinstallation(&record, new_request(caller, &record, RequestKind::CustomIpxe))?;
+        self.check_image_reachable(cache, caller, &instance.config)?;
         tx.put_request(&instance.host, &asked).await?;
-        tx.note_instance(&instance, "reinstallation requested", &caller.to_string(), now).await?;
+        let mut cause = "reinstallation requested";
+        if request.apply_updates && self.approve_updates(&mut tx, &record, now).await? {
+            cause = "reinstallation requested, pending updates approved";
+        }
+        tx.note_instance(&instance, cause, &caller.to_string(), now).await?;
         remember(&mut tx, &record, keyed).await?;
-        tx.describe_for(&instance.tenant, format!("instance {}: reinstallation requested", instance.id_and_name()));
+        tx.describe_for(&instance.tenant, format!("instance {}: {cause}", instance.id_and_name()));
         Ok(tx.commit().await?)
     }
 }
 
 fn subject(instance: &Instance) -> String {
+    if instance.metadata.name.is_empty() {
+        return format!("instance {}", instance.id);
+    }
     format!("server `{}`", instance.metadata.name)
 }
 
-/// Returns the instance with the image, the keys and the user data that the request names.
+/// Returns the instance with the system that the request names.
 fn with_new_system(
     cache: &SiteCache,
     before: &Instance,
     request: &ReinstallServerRequest,
 ) -> Result<Instance, DetailedError> {
-    let mut wanted = before.clone();
-    let tenant = TenantName::new(&before.tenant);
-    let os = wanted.config.os.get_or_insert_default();
-    let mut editor = SystemEditor { cache, tenant: &tenant, os, labels: &mut wanted.metadata.labels };
-    editor.set_image(&request.image)?;
-    if request.remove_ssh_keys || !request.ssh_keys.is_empty() {
-        editor.set_keys(&request.ssh_keys)?;
-    }
-    match request.user_data.as_deref() {
-        Some("") => os.user_data = None,
-        Some(text) => os.user_data = Some(user_data::cleaned(text)),
-        None => {}
-    }
-    if os.variant.is_none() {
+    let system = ServerSystem {
+        image: request.image.clone(),
+        ssh_keys: request.ssh_keys.clone(),
+        remove_ssh_keys: request.remove_ssh_keys,
+        user_data: request.user_data.clone(),
+        install: request.install.clone(),
+    };
+    let wanted = with_system(cache, before, &system)?;
+    if wanted.config.os.as_ref().is_none_or(|os| os.variant.is_none()) {
         return Err(invalid_field("image", "is needed, since the server has none"));
-    }
-    if wanted.config != before.config {
-        // The request that has created the server no longer describes it, so it must not pass as a repeat.
-        wanted.metadata.labels.retain(|label| label.key != REQUEST_DIGEST);
     }
     Ok(wanted)
 }

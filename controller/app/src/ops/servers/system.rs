@@ -4,15 +4,18 @@
 //! after the stored key of that name was replaced, and a client sees no reason to reinstall it.
 
 use fleet::{Instance, ItemContent, SiteCache};
-use proto::forge::{self, instance_operating_system_config::Variant};
+use proto::{
+    forge::{self, instance_operating_system_config::Variant},
+    tenants::{InstallOptions, ServerSystem},
+};
 
-use super::labels::{IMAGE_NAME, KEY_NAME_PREFIX, digest, set_label};
+use super::labels::{IMAGE_NAME, KEY_NAME_PREFIX, REQUEST_DIGEST, digest, set_label};
 use crate::{
-    input::ssh_key,
+    input::{ssh_key, user_data},
     ops::{
-        bounds::MAX_CONFIG_BYTES,
+        bounds::{MAX_CONFIG_BYTES, check_key_count},
         detailed_error::{DetailedError, invalid_field},
-        instances::named_items::content_of,
+        instances::{named_items::content_of, os::normalize_image},
         tenant_name::TenantName,
     },
 };
@@ -26,8 +29,52 @@ pub(super) struct SystemEditor<'a> {
 }
 
 impl SystemEditor<'_> {
+    /// Changes what `system` names, and leaves the rest.
+    pub(super) fn change(&mut self, system: &ServerSystem) -> Result<(), DetailedError> {
+        check_key_count(system.ssh_keys.len())?;
+        self.set_image(&system.image)?;
+        if let Some(install) = &system.install {
+            check_one_source(&system.image, install)?;
+            self.set_install_options(install)?;
+        }
+        if system.remove_ssh_keys || !system.ssh_keys.is_empty() {
+            self.set_keys(&system.ssh_keys)?;
+        }
+        match system.user_data.as_deref() {
+            Some("") => self.os.user_data = None,
+            Some(text) => self.os.user_data = Some(user_data::cleaned(text)),
+            None => {}
+        }
+        Ok(())
+    }
+
+    fn set_install_options(&mut self, install: &InstallOptions) -> Result<(), DetailedError> {
+        if !install.ipxe_script.is_empty() {
+            self.os.variant = Some(Variant::Ipxe(forge::InlineIpxe { ipxe_script: install.ipxe_script.clone() }));
+            self.labels.retain(|label| label.key != IMAGE_NAME);
+        } else if describes_image(install) {
+            let former = match &self.os.variant {
+                Some(Variant::Image(image)) => image.clone(),
+                _ => forge::DiskImage::default(),
+            };
+            let image = changed_image(former.clone(), install)?;
+            // An image stays the same one with another disk, CA or URL.
+            if image.sha256 != former.sha256 || image.sha512 != former.sha512 {
+                self.labels.retain(|label| label.key != IMAGE_NAME);
+            }
+            self.os.variant = Some(Variant::Image(image));
+        }
+        if let Some(phone_home) = install.phone_home {
+            self.os.phone_home_enabled = phone_home;
+        }
+        if let Some(every_boot) = install.every_boot {
+            self.os.run_provisioning_instructions_on_every_boot = every_boot;
+        }
+        Ok(())
+    }
+
     /// An empty name changes nothing.
-    pub(super) fn set_image(&mut self, name: &str) -> Result<(), DetailedError> {
+    fn set_image(&mut self, name: &str) -> Result<(), DetailedError> {
         if !name.is_empty()
             && let ItemContent::Image(image) = content_of(self.cache, self.tenant, ItemContent::IMAGE, "image", name)?
         {
@@ -61,6 +108,75 @@ impl SystemEditor<'_> {
     }
 }
 
+fn describes_image(install: &InstallOptions) -> bool {
+    let InstallOptions { url, sha256, sha512, ca_pem, disk, .. } = install;
+    [url, sha256, sha512].iter().any(|text| !text.is_empty()) || ca_pem.is_some() || disk.is_some()
+}
+
+fn check_one_source(image: &str, install: &InstallOptions) -> Result<(), DetailedError> {
+    if !image.is_empty() && !install.url.is_empty() {
+        return Err(invalid_field("install.url", "cannot be given together with `image`"));
+    }
+    if !install.ipxe_script.is_empty() && (!image.is_empty() || describes_image(install)) {
+        return Err(invalid_field("install.ipxe_script", "cannot be given together with an image"));
+    }
+    Ok(())
+}
+
+fn changed_image(mut image: forge::DiskImage, install: &InstallOptions) -> Result<forge::DiskImage, DetailedError> {
+    if !install.url.is_empty() {
+        image.url.clone_from(&install.url);
+    }
+    if image.url.is_empty() {
+        return Err(invalid_field("image", "is missing, but a checksum, a CA or a disk is given for one"));
+    }
+    if !install.sha256.is_empty() || !install.sha512.is_empty() {
+        image.sha256.clone_from(&install.sha256);
+        image.sha512.clone_from(&install.sha512);
+    }
+    image.ca_pem = install.ca_pem.clone().unwrap_or(image.ca_pem);
+    image.disk = install.disk.clone().unwrap_or(image.disk);
+    normalize_image(&mut image, "install.")?;
+    Ok(image)
+}
+
+/// Returns an instance with the image, the keys and the user data that `system` names.
+pub(super) fn with_system(
+    cache: &SiteCache,
+    before: &Instance,
+    system: &ServerSystem,
+) -> Result<Instance, DetailedError> {
+    let mut wanted = before.clone();
+    let tenant = TenantName::new(&before.tenant);
+    let os = wanted.config.os.get_or_insert_default();
+    SystemEditor { cache, tenant: &tenant, os, labels: &mut wanted.metadata.labels }.change(system)?;
+    if wanted.config != before.config {
+        // The request that has created the server no longer describes it, so it must not pass as a repeat.
+        wanted.metadata.labels.retain(|label| label.key != REQUEST_DIGEST);
+    }
+    Ok(wanted)
+}
+
+/// Returns the options that would install an instance's system, apart from an image that it has by `image_name`.
+pub(super) fn install_options_of(instance: &Instance, image_name: &str) -> Option<InstallOptions> {
+    let os = instance.config.os.as_ref()?;
+    let mut install = InstallOptions {
+        phone_home: Some(os.phone_home_enabled),
+        every_boot: Some(os.run_provisioning_instructions_on_every_boot),
+        ..Default::default()
+    };
+    match os.variant.clone() {
+        Some(Variant::Ipxe(inline)) => install.ipxe_script = inline.ipxe_script,
+        Some(Variant::Image(image)) if image_name.is_empty() => {
+            let forge::DiskImage { url, sha256, sha512, ca_pem, disk } = image;
+            install = InstallOptions { url, sha256, sha512, ca_pem: Some(ca_pem), disk: Some(disk), ..install };
+        }
+        Some(Variant::Image(image)) if !image.disk.is_empty() => install.disk = Some(image.disk),
+        _ => {}
+    }
+    Some(install)
+}
+
 /// Returns a public key as it is stored. Any other text stays as it is, and is checked with the whole config.
 pub(super) fn usual_form(key: &str) -> String {
     ssh_key::check_key(key).unwrap_or_else(|_| key.to_owned())
@@ -89,4 +205,11 @@ pub(super) fn key_names(instance: &Instance) -> Vec<String> {
 
 pub(super) fn user_data_of(instance: &Instance) -> &str {
     instance.config.os.as_ref().map_or("", |os| os.user_data())
+}
+
+pub(super) fn script_of(instance: &Instance) -> &str {
+    match instance.config.os.as_ref().and_then(|os| os.variant.as_ref()) {
+        Some(Variant::Ipxe(inline)) => &inline.ipxe_script,
+        _ => "",
+    }
 }

@@ -1,6 +1,6 @@
 //! The calls on instances.
 
-use app::ops::instance_id;
+use app::ops::{config_warning, instance_id};
 use proto::{common, forge};
 use tonic::Request;
 
@@ -26,8 +26,9 @@ pub(super) async fn allocate_instances(
     request: Request<forge::BatchInstanceAllocationRequest>,
 ) -> ForgeResult<forge::BatchInstanceAllocationResponse> {
     let (caller, request) = service.split(request);
+    let warning = request.instance_requests.iter().find_map(|one| config_warning(one.config.as_ref()));
     let instances = service.ops.allocate_batch_once_detailed(&caller, request.instance_requests).await;
-    reasoned(instances.map(|instances| forge::BatchInstanceAllocationResponse { instances }))
+    warned(warning, reasoned(instances.map(|instances| forge::BatchInstanceAllocationResponse { instances })))
 }
 
 pub(super) async fn release_instance(
@@ -43,7 +44,8 @@ pub(super) async fn update_instance_config(
     request: Request<forge::InstanceConfigUpdateRequest>,
 ) -> ForgeResult<forge::Instance> {
     let (caller, request) = service.split(request);
-    reasoned(service.ops.update_instance_detailed(&caller, request).await)
+    let warning = config_warning(request.config.as_ref());
+    warned(warning, reasoned(service.ops.update_instance_detailed(&caller, request).await))
 }
 
 pub(super) async fn invoke_instance_power(
@@ -51,7 +53,10 @@ pub(super) async fn invoke_instance_power(
     request: Request<forge::InstancePowerRequest>,
 ) -> ForgeResult<forge::InstancePowerResult> {
     let (caller, request) = service.split(request);
-    reasoned(service.ops.restart_instance_detailed(&caller, request).await.map(|()| forge::InstancePowerResult {}))
+    let consenting = request.instance_id.as_ref().filter(|_| request.apply_updates_on_reboot);
+    let warning = consenting.and_then(|id| service.ops.consent_warning(&caller, &id.value));
+    let restarted = service.ops.restart_instance_detailed(&caller, request).await;
+    warned(warning, reasoned(restarted.map(|()| forge::InstancePowerResult {})))
 }
 
 pub(super) async fn find_instance_ids(

@@ -21,6 +21,7 @@ pub(super) async fn get_caller(service: &SiteService, request: Request<()>) -> S
         name,
         needs_reason,
         tenant: caller.tenant().unwrap_or_default().to_owned(),
+        reads_server_options: true,
         ..Default::default()
     };
     if caller.role().is_for_tenants() {

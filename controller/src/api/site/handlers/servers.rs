@@ -1,23 +1,23 @@
 //! The calls on tenants' servers.
 
+use app::ops::system_warning;
 use proto::tenants;
 use tonic::Request;
 
 use super::convert::{SiteResult, reasoned};
-use crate::api::{call::Callers as _, site::service::SiteService};
+use crate::api::{
+    call::{Callers as _, warned},
+    site::service::SiteService,
+};
 
 pub(super) async fn create_servers(
     service: &SiteService,
     request: Request<tenants::CreateServersRequest>,
 ) -> SiteResult<tenants::Servers> {
     let (caller, request) = service.split(request);
-    reasoned(
-        service
-            .ops
-            .create_servers_detailed(&caller, &request)
-            .await
-            .map(|servers| tenants::Servers { servers, ..Default::default() }),
-    )
+    let warning = service.ops.creation_warning(&caller, &request);
+    let created = service.ops.create_servers_detailed(&caller, &request).await;
+    warned(warning, reasoned(created.map(|servers| tenants::Servers { servers, ..Default::default() })))
 }
 
 pub(super) async fn list_servers(
@@ -41,7 +41,8 @@ pub(super) async fn update_server(
     request: Request<tenants::UpdateServerRequest>,
 ) -> SiteResult<tenants::Server> {
     let (caller, request) = service.split(request);
-    reasoned(service.ops.update_server_detailed(&caller, &request).await)
+    let warning = request.next_system.as_ref().and_then(|next| system_warning(next.user_data(), next.install.as_ref()));
+    warned(warning, reasoned(service.ops.update_server_detailed(&caller, &request).await))
 }
 
 pub(super) async fn stop_server(
@@ -78,7 +79,8 @@ pub(super) async fn reinstall_server(
     request: Request<tenants::ReinstallServerRequest>,
 ) -> SiteResult<tenants::Server> {
     let (caller, request) = service.split(request);
-    reasoned(service.ops.reinstall_server(&caller, &request).await)
+    let warning = service.ops.reinstallation_warning(&caller, &request);
+    warned(warning, reasoned(service.ops.reinstall_server(&caller, &request).await))
 }
 
 pub(super) async fn return_broken_server(

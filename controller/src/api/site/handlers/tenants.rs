@@ -71,7 +71,7 @@ pub(super) async fn list_instance_types(
 
 pub(super) async fn put_image(service: &SiteService, request: Request<tenants::Image>) -> SiteResult<tenants::Image> {
     let (caller, request) = service.split(request);
-    let warning = app::image_format::doubt(&request.url);
+    let warning = service.ops.image_warning(&caller, &request);
     warned(warning, reasoned(service.ops.put_image_detailed(&caller, request).await))
 }
 
