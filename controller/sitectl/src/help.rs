@@ -10,6 +10,9 @@ use clap::{
 /// Every noun that has one of these verbs spells it so, and its help lists them first.
 pub(crate) const STANDARD_VERBS: [&str; 5] = ["list", "show", "create", "update", "delete"];
 
+/// Other tools spell `show` in these ways.
+const ALIASES_OF_SHOW: [&str; 2] = ["get", "describe"];
+
 const GLOBAL_OPTIONS_NOTE: &str =
     "See `sitectl --help` for the global options, such as --output, --reason and --controller.";
 
@@ -54,7 +57,7 @@ const HOST_GROUPS: &[Group] = &[
     },
 ];
 
-/// Changes what the help of `sitectl` and of its commands shows. They accept the same arguments as before.
+/// Changes what the help of `sitectl` and of its commands shows. They also accept the aliases of `show`.
 pub(crate) fn lay_out(root: Command) -> Command {
     let globals = root.get_arguments().filter(|arg| arg.is_global_set());
     let hidden: Vec<Arg> = globals.map(|arg| arg.clone().hide(true)).collect();
@@ -80,6 +83,7 @@ fn lay_out_command(command: Command) -> Command {
     };
     let standard_place = STANDARD_VERBS.iter().position(|verb| *verb == command.get_name());
     let place = standard_place.unwrap_or(STANDARD_VERBS.len() + command.get_display_order());
+    let command = if command.get_name() == "show" { command.aliases(ALIASES_OF_SHOW) } else { command };
     command.after_help(epilogue).display_order(place).mut_subcommands(lay_out_command)
 }
 
@@ -114,6 +118,10 @@ pub(crate) fn with_choices(mut error: clap::Error, root: &Command, arguments: &[
         command = command.find_subcommand(word).unwrap_or(command);
     }
     let names: Vec<&str> = visible(command).map(Command::get_name).collect();
+    // The most similar verb would be `event`, which reports one.
+    if unknown == "events" && names.contains(&"history") {
+        error.insert(ContextKind::SuggestedSubcommand, ContextValue::Strings(vec!["history".to_owned()]));
+    }
     if let Some(ContextValue::Strings(mut similar)) = error.remove(ContextKind::SuggestedSubcommand) {
         similar.retain(|name| names.contains(&name.as_str()));
         if !similar.is_empty() {

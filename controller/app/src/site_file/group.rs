@@ -32,9 +32,14 @@ pub fn read_security_group(path: &Path) -> Result<SecurityGroup, SiteFileError> 
     document.ambiguities.map_or(Ok(document.content), Err)
 }
 
-/// A response of the API, which has a version, as a file: without what names the group, and the fields that are unset.
+/// A response of the API in JSON or YAML, which has a version, as a file: without what names the group, and the fields that are unset.
 fn from_response(text: &str) -> Option<String> {
-    let mut group: serde_json::Map<_, _> = serde_json::from_str(text).ok()?;
+    // Other files are not parsed here, where the limits of `read_document` do not apply.
+    if !text.contains("tenant_organization_id") && !text.trim_start().starts_with('{') {
+        return None;
+    }
+    let mut group: serde_json::Map<_, _> =
+        serde_json::from_str(text).ok().or_else(|| serde_yaml::from_str(text).ok())?;
     group.remove("version")?;
     group.retain(|key, _| !["name", "tenant_organization_id", "state"].contains(&key.as_str()));
     for rule in group.get_mut("rules")?.as_array_mut()? {
