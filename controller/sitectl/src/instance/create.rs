@@ -71,6 +71,9 @@ pub(crate) struct BatchArgs {
     /// Any name; all instances with it share a rack, or what --same names
     #[arg(long, value_name = "NAME")]
     placement_group: Option<String>,
+    /// How many instances that group will have; its first one goes only where there is room for all
+    #[arg(long, value_name = "N", requires = "placement_group")]
+    placement_group_size: Option<u32>,
     /// Creates only those of the --count instances that are missing, like the others and beside them
     #[arg(long)]
     grow: bool,
@@ -180,7 +183,7 @@ impl Create {
         request.ssh_keys = system.wanted.ssh_keys;
         request.user_data = system.wanted.user_data.unwrap_or_default();
         request.install = system.wanted.install;
-        if self.is_detailed() || request.hostname.is_some() {
+        if self.is_detailed() || request.hostname.is_some() || request.placement_group_size > 0 {
             controller.require_server_options().await?;
         }
 
@@ -218,6 +221,7 @@ impl Create {
             labels: HashMap::from_iter(batch.labels.iter().cloned()),
             protected: batch.protected,
             placement_group: batch.placement_group.clone().unwrap_or_default(),
+            placement_group_size: batch.placement_group_size.unwrap_or_default(),
             beside: batch.beside.clone().unwrap_or_default(),
             grow: batch.grow,
             allow_unhealthy: self.allow_unhealthy,

@@ -227,7 +227,7 @@ fn named(site: &SiteCache, caller: &Caller, name: &str) -> Result<Option<Instanc
     Ok(fleet::AmbiguousName::check(name, "instance", fitting, describe)?.map(|one| one.id))
 }
 
-pub(super) fn tenant_in(config: &forge::InstanceConfig) -> &str {
+pub(in crate::ops) fn tenant_in(config: &forge::InstanceConfig) -> &str {
     config.tenant.as_ref().map_or("", |tenant| &tenant.tenant_organization_id)
 }
 

@@ -5,7 +5,7 @@ pub(super) mod allocate;
 pub(super) mod config;
 mod extension_service;
 mod features;
-mod held_release;
+pub(super) mod held_release;
 pub(super) mod install_setup;
 pub(super) mod install_view;
 mod interface_view;

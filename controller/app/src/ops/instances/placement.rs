@@ -247,10 +247,14 @@ pub(super) fn tenant_of<'a>(caller: &'a Caller, request: &'a forge::InstanceAllo
 
 /// Whether a host has no instance, and has the type and the DPUs that a request needs.
 pub(in crate::ops) fn fits(record: &HostRecord, request: &forge::InstanceAllocationRequest) -> bool {
+    record.instance.is_none() && is_built_for(record, request)
+}
+
+/// Returns true if a host has the type and the DPUs that a request needs.
+pub(in crate::ops) fn is_built_for(record: &HostRecord, request: &forge::InstanceAllocationRequest) -> bool {
     let network = request.config.as_ref().and_then(|config| config.network.as_ref());
     let positions = network.iter().flat_map(|network| &network.interfaces).map(|one| one.device_instance as usize);
-    record.instance.is_none()
-        && wanted_type(request).is_none_or(|wanted| record.host.instance_type.as_deref() == Some(wanted))
+    wanted_type(request).is_none_or(|wanted| record.host.instance_type.as_deref() == Some(wanted))
         && record.dpu_positions().is_none() == network.is_some_and(|network| network.auto)
         && positions.max().is_none_or(|last| last == 0 || last < record.dpus.len())
 }

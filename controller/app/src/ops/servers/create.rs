@@ -34,6 +34,7 @@ use super::{
     order::Order,
     placement::Demand,
     request::{hostname_of, request_digest, server_names},
+    room::Leaving,
 };
 use crate::ops::{
     bounds::check_key_count,
@@ -139,6 +140,7 @@ impl Operations {
         let mut order = self.order(cache, caller, tenant, request, names.len(), live)?;
         order.template.metadata.get_or_insert_default().labels.push(new_label(REQUEST_DIGEST, &digest));
         order.keep_types_within_quota(cache, |instance_type| self.count_of(cache, tenant, instance_type))?;
+        self.settle_placement_group(cache, &mut order, request, &Leaving::new()).await?;
 
         let mut demand = Demand { order: &order, excluded_hosts: BTreeSet::new() };
         // If the hosts run out, the reason why the last one refused tells the client more than "no capacity".

@@ -20,6 +20,7 @@ use crate::ops::{
     detailed_error::{DetailedError, field_error, invalid_field},
     error::OpError,
     instances::named_items::unknown,
+    reason::Reason,
     tenant_name::{TenantFilter, TenantName},
 };
 
@@ -33,8 +34,6 @@ pub(super) struct Location {
     pub(super) key: String,
     /// The rack or the label's value, if that is settled.
     pub(super) value: Option<String>,
-    /// An unknown number of servers will follow them.
-    pub(super) needs_room: bool,
 }
 
 impl Location {
@@ -55,7 +54,6 @@ impl Location {
         let mut location = Self {
             key: shared_key(&request.same).to_owned(),
             value: request.same.strip_prefix(NAMED_RACK).map(str::to_owned),
-            needs_room: has_placement_group,
         };
         for member in members {
             location.join(cache, "grow", member)?;
@@ -79,6 +77,13 @@ impl Location {
             RACK => record.host.rack.as_deref(),
             key => record.host.all_labels().get(key).copied(),
         }
+    }
+
+    /// Returns the refusal for a rack or a label that no host has.
+    pub(super) fn unknown(&self) -> DetailedError {
+        let article = if self.value.is_some() { "that" } else { "a" };
+        invalid_field("same", format!("no host has {article} `{}`", self.key.escape_default()))
+            .because(Reason::UnknownName)
     }
 
     /// Returns true if the servers may be on this host.

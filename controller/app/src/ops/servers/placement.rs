@@ -13,14 +13,12 @@
 //! # Order of steps
 //!
 //! 1. Sort the vacant hosts of the type into groups. A vacant host has no instance, which is cheap to check.
-//! 2. Order the groups that are large enough by size, smallest first. A new placement group takes the one with
-//!    the most free hosts instead, since nobody knows how many servers will follow.
+//! 2. Order the groups that are large enough by size, smallest first.
 //! 3. In each group, by host name, take the hosts that have the InfiniBand ports and that the rules let this tenant
 //!    have. Those of the second choice come after the others. The first group that yields enough hosts wins.
 //! 4. Only if none does, repeat step 3 with the hosts that were given back as broken at the end of each group.
 
 use std::{
-    cmp::Reverse,
     collections::{BTreeMap, BTreeSet},
     sync::Arc,
 };
@@ -33,7 +31,7 @@ use crate::{
     ops::{
         caller::Caller,
         context::Operations,
-        detailed_error::{DetailedError, field_error, invalid_field},
+        detailed_error::{DetailedError, field_error},
         error::OpError,
         infiniband::has_ports_for,
         instances::placement::{SkippedHosts, fits},
@@ -65,17 +63,13 @@ impl Operations {
         caller: &Caller,
         demand: &Demand<'_>,
     ) -> Result<Vec<MachineId>, DetailedError> {
-        let Order { count, location, host, .. } = demand.order;
+        let Order { count, host, .. } = demand.order;
         if let Some(host) = host {
             return Ok(vec![host.clone()]);
         }
         let mut groups = vacant_groups(cache, demand).await?;
         groups.retain(|group| group.len() >= *count);
-        if location.needs_room && location.value.is_none() {
-            self.put_roomiest_first(cache, demand, &mut groups).await;
-        } else {
-            groups.sort_by_key(Vec::len);
-        }
+        groups.sort_by_key(Vec::len);
         for reported in [Reported::LeftOut, Reported::Last] {
             for group in &groups {
                 let chosen = self.free_hosts(cache, demand, group, reported, *count).await;
@@ -129,26 +123,6 @@ impl Operations {
         self.has_unproven_config(record) || (has_image && HardwareSummary::cached(record).only_4k_sectors)
     }
 
-    /// Asking the rules is costly, so this stops at the first group that is too small to win.
-    async fn put_roomiest_first(&self, cache: &SiteCache, demand: &Demand<'_>, groups: &mut [Vec<Arc<HostRecord>>]) {
-        groups.sort_by_key(|group| Reverse(group.len()));
-        let mut roomiest = None;
-        let mut most_free = 0;
-        for (index, group) in groups.iter().enumerate() {
-            if group.len() <= most_free {
-                break;
-            }
-            let free = self.free_hosts(cache, demand, group, Reported::LeftOut, group.len()).await.len();
-            if free > most_free {
-                most_free = free;
-                roomiest = Some(index);
-            }
-        }
-        if let Some(index) = roomiest {
-            groups.swap(0, index);
-        }
-    }
-
     /// Returns up to `limit` hosts of a group that the tenant can get now.
     async fn free_hosts(
         &self,
@@ -197,9 +171,7 @@ async fn vacant_groups(cache: &SiteCache, demand: &Demand<'_>) -> Result<Vec<Vec
         }
     }
     if !is_key_known {
-        let article = if location.value.is_some() { "that" } else { "a" };
-        let why = format!("no host has {article} `{}`", location.key.escape_default());
-        return Err(invalid_field("same", why).because(Reason::UnknownName));
+        return Err(location.unknown());
     }
     Ok(groups.into_values().collect())
 }

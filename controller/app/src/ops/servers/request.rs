@@ -114,6 +114,8 @@ pub(super) fn request_digest(request: &CreateServersRequest) -> String {
         network,
         services,
         install,
+        placement_group_size: _,
+        replaces: _,
         grow: _,
         user_data: _,
         tenant: _,
