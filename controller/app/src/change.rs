@@ -16,17 +16,23 @@ pub(crate) struct ChangeContext<'a, 'b> {
     pub(crate) store: &'a Store,
     dirty: Option<&'a DirtyHosts>,
     author: Option<&'b Author>,
+    is_trial: bool,
 }
 
 impl<'a, 'b> ChangeContext<'a, 'b> {
     /// Without an author there is no audit event. No host is marked, as before the reconciler has started.
     pub(crate) fn new(store: &'a Store, author: Option<&'b Author>) -> Self {
-        Self { store, dirty: None, author }
+        Self { store, dirty: None, author, is_trial: false }
     }
 
     /// Marks the hosts that change there.
     pub(crate) fn with_dirty(self, dirty: &'a DirtyHosts) -> Self {
         Self { dirty: Some(dirty), ..self }
+    }
+
+    /// Has each change rolled back in place of its commit.
+    pub(crate) fn on_trial(self) -> Self {
+        Self { is_trial: true, ..self }
     }
 
     /// Begins a change.
@@ -42,7 +48,7 @@ impl<'a, 'b> ChangeContext<'a, 'b> {
 
     fn change(self, mut tx: Tx) -> Change<'a> {
         tx.set_author(self.author);
-        Change { tx, dirty: self.dirty, error: PhantomData }
+        Change { tx, dirty: self.dirty, is_trial: self.is_trial, error: PhantomData }
     }
 }
 
@@ -50,13 +56,14 @@ impl<'a, 'b> ChangeContext<'a, 'b> {
 pub(crate) struct Change<'a, E = StoreError> {
     tx: Tx,
     dirty: Option<&'a DirtyHosts>,
+    is_trial: bool,
     error: PhantomData<fn() -> E>,
 }
 
 impl<'a, E: From<StoreError>> Change<'a, E> {
     /// Has its commit fail with the error of the code that holds it.
     pub(crate) fn with_error<F>(self) -> Change<'a, F> {
-        Change { tx: self.tx, dirty: self.dirty, error: PhantomData }
+        Change { tx: self.tx, dirty: self.dirty, is_trial: self.is_trial, error: PhantomData }
     }
 
     /// Lets its rows be written together with those of other callers. For the most frequent changes.
@@ -67,6 +74,9 @@ impl<'a, E: From<StoreError>> Change<'a, E> {
 
     /// Commits with the audit event of the author, and has the reconciler decide every host that has changed.
     pub(crate) async fn commit(self) -> Result<(), E> {
+        if self.is_trial {
+            return Ok(());
+        }
         let hosts = self.tx.hosts_to_reconcile();
         self.tx.commit().await?;
         if let Some(dirty) = self.dirty {
@@ -82,6 +92,9 @@ impl<'a, E: From<StoreError>> Change<'a, E> {
 
     /// Ends without a change or an audit event, once what it has read is committed.
     pub(crate) async fn confirm(self) -> Result<(), E> {
+        if self.is_trial {
+            return Ok(());
+        }
         Ok(self.tx.confirm().await?)
     }
 }

@@ -17,6 +17,7 @@ pub struct Caller {
     token: Option<Arc<ApiToken>>,
     request_key: Option<Box<str>>,
     only_creates: bool,
+    is_trial: bool,
 }
 
 /// What kind of client a caller is.
@@ -213,7 +214,14 @@ impl Caller {
     /// A caller whose changes are recorded as audit events if it has an author: see [`Role::is_audited`].
     #[must_use]
     pub fn new(role: Role, author: Option<Author>) -> Self {
-        Self { role, author: author.map(Box::new), token: None, request_key: None, only_creates: false }
+        Self {
+            role,
+            author: author.map(Box::new),
+            token: None,
+            request_key: None,
+            only_creates: false,
+            is_trial: false,
+        }
     }
 
     /// The same caller, who has its role from this API token.
@@ -238,6 +246,15 @@ impl Caller {
     #[must_use]
     pub fn creating_only(self, only_creates: bool) -> Self {
         Self { only_creates, ..self }
+    }
+
+    /// Returns the same caller, whose changes are made in full and then rolled back.
+    pub(super) fn on_trial(&self) -> Self {
+        Self { is_trial: true, request_key: None, ..self.clone() }
+    }
+
+    pub(super) fn is_on_trial(&self) -> bool {
+        self.is_trial
     }
 
     pub(super) fn only_creates(&self) -> bool {

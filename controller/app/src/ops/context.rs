@@ -173,7 +173,8 @@ impl Operations {
     /// For an operation that takes several changes. A paused site accepts them.
     pub(super) fn changes<'c>(&self, caller: &'c Caller) -> Result<ChangeContext<'_, 'c>, OpError> {
         check_disk_share(&self.store, caller, self.settings.audit_megabytes_per_day)?;
-        Ok(ChangeContext::new(&self.store, author_of_change(caller)?).with_dirty(&self.dirty))
+        let changes = ChangeContext::new(&self.store, author_of_change(caller)?).with_dirty(&self.dirty);
+        Ok(if caller.is_on_trial() { changes.on_trial() } else { changes })
     }
 }
 

@@ -35,6 +35,7 @@ mod paging;
 mod public_addresses;
 mod quiet_hosts;
 mod reason;
+mod request_check;
 mod restore;
 mod retention;
 mod rollout;

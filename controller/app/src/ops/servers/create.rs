@@ -105,7 +105,7 @@ impl Operations {
     }
 
     /// Returns the request with what it takes over from the group that it grows, if it grows one.
-    fn completed_request(
+    pub(super) fn completed_request(
         &self,
         cache: &SiteCache,
         caller: &Caller,

@@ -17,11 +17,16 @@ use crate::{
 pub(super) async fn get_caller(service: &SiteService, request: Request<()>) -> SiteResult<site::CallerTerms> {
     let caller = service.caller_of(&request);
     let Author { name, needs_reason, .. } = caller.author().cloned().unwrap_or_default();
+    let own_tenant = match caller.tenant() {
+        Some(name) => service.ops.tenant(&caller, name).await.ok(),
+        None => None,
+    };
     let terms = site::CallerTerms {
         name,
         needs_reason,
         tenant: caller.tenant().unwrap_or_default().to_owned(),
         reads_server_options: true,
+        tenant_created_at: own_tenant.unwrap_or_default().created_at,
         ..Default::default()
     };
     if caller.role().is_for_tenants() {

@@ -1,12 +1,12 @@
 //! The calls on tenants' servers.
 
 use app::ops::system_warning;
-use proto::tenants;
+use proto::{site, tenants};
 use tonic::Request;
 
 use super::convert::{SiteResult, reasoned};
 use crate::api::{
-    call::{Callers as _, warned},
+    call::{Callers as _, site_status, warned},
     site::service::SiteService,
 };
 
@@ -18,6 +18,12 @@ pub(super) async fn create_servers(
     let warning = service.ops.creation_warning(&caller, &request);
     let created = service.ops.create_servers_detailed(&caller, &request).await;
     warned(warning, reasoned(created.map(|servers| tenants::Servers { servers, ..Default::default() })))
+}
+
+pub(super) async fn check_request(service: &SiteService, request: Request<site::RequestCheck>) -> SiteResult<()> {
+    let (caller, request) = service.split(request);
+    let warning = service.ops.check_request(&caller, request).await.map_err(site_status)?;
+    warned(warning, reasoned(Ok(())))
 }
 
 pub(super) async fn list_servers(

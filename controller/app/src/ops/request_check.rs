@@ -1,0 +1,36 @@
+//! Tells a client what a request would get, and changes nothing.
+//!
+//! The request goes through its own operation, whose transaction is rolled back, so no second list of checks can differ
+//! from the first. Only servers have a check of their own, because their hosts may not be free yet.
+
+use proto::site::{RequestCheck, request_check::Request};
+
+use super::{
+    caller::Caller,
+    context::Operations,
+    detailed_error::{DetailedError, invalid_field},
+};
+
+impl Operations {
+    /// Returns the warning that a request would get, if it would be accepted.
+    pub async fn check_request(&self, caller: &Caller, check: RequestCheck) -> Result<Option<String>, DetailedError> {
+        let caller = &caller.on_trial();
+        let mut warning = None;
+        match check.request.ok_or_else(|| invalid_field("request", "is missing"))? {
+            Request::Servers(servers) => {
+                Box::pin(self.check_servers(caller, &servers)).await?;
+                warning = servers.request.and_then(|request| self.creation_warning(caller, &request));
+            }
+            Request::Image(image) => {
+                warning = self.image_warning(caller, &image);
+                Box::pin(self.put_image_detailed(caller, image)).await?;
+            }
+            Request::Vpc(vpc) => drop(Box::pin(self.create_vpc_detailed(caller, &vpc)).await?),
+            Request::SecurityGroup(group) => drop(Box::pin(self.put_security_group_detailed(caller, group)).await?),
+            Request::SshKey(key) => drop(Box::pin(self.put_ssh_key_detailed(caller, key)).await?),
+            Request::PublicAddress(address) => drop(Box::pin(self.create_public_address(caller, &address)).await?),
+            Request::Partition(partition) => drop(Box::pin(self.create_partition_detailed(caller, partition)).await?),
+        }
+        Ok(warning)
+    }
+}
