@@ -65,6 +65,9 @@ pub(crate) enum TokenCommand {
     Delete {
         /// Its name
         name: String,
+        /// For a tenant: also revokes a token that the one in use came from, and with it the one in use
+        #[arg(long)]
+        force: bool,
     },
 }
 
@@ -142,8 +145,9 @@ pub(crate) async fn run(command: TokenCommand, mut controller: Controller, forma
                 answer.names.iter().map(|name| format!("token {name} works again")).collect::<Vec<_>>().join("\n")
             })
         }
-        TokenCommand::Delete { name } => {
-            let answer = controller.site.revoke_api_token(ApiTokenRef { name }).await.map_err(failure)?.into_inner();
+        TokenCommand::Delete { name, force } => {
+            let answer =
+                controller.site.revoke_api_token(ApiTokenRef { name, force }).await.map_err(failure)?.into_inner();
             format.answer(&answer, |answer| {
                 answer.names.iter().map(|name| format!("token {name} is revoked")).collect::<Vec<_>>().join("\n")
             })

@@ -42,7 +42,12 @@ pub(super) async fn create(site: &Guarded, name: &str, role: &str) -> String {
 }
 
 async fn revoke(site: &Guarded, name: &str) -> Vec<String> {
-    operator(site).revoke_api_token(site::ApiTokenRef { name: name.into() }).await.unwrap().into_inner().names
+    operator(site)
+        .revoke_api_token(site::ApiTokenRef { name: name.into(), force: false })
+        .await
+        .unwrap()
+        .into_inner()
+        .names
 }
 
 fn code<T>(answer: Result<T, Status>) -> Code {

@@ -203,7 +203,17 @@ impl Operations {
     }
 
     /// Revokes a token, and all that were created with it or with those. Returns their names, its own first.
+    /// A tenant's token cannot revoke one that it came from.
     pub async fn revoke_api_token(&self, caller: &Caller, name: &str) -> Result<Vec<String>, OpError> {
+        self.revoke(caller, name, false).await
+    }
+
+    /// Works like [`Self::revoke_api_token`], but lets a renewable token revoke one that it came from.
+    pub async fn force_api_token_revocation(&self, caller: &Caller, name: &str) -> Result<Vec<String>, OpError> {
+        self.revoke(caller, name, true).await
+    }
+
+    async fn revoke(&self, caller: &Caller, name: &str, is_forced: bool) -> Result<Vec<String>, OpError> {
         self.require_for_tokens(caller, Permission::Operate)?;
         // No error repeats the text: it could be a secret.
         let missing = || OpError::NotFound("there is no token with this name; see `sitectl token list`".to_owned());
@@ -213,7 +223,9 @@ impl Operations {
         let named =
             caller.candidate_names(name).iter().find_map(|name| stored.iter().find(|token| token.name == *name));
         let mut names = Vec::new();
-        for token in token_lineage::with_descendants(&stored, named.ok_or_else(missing)?) {
+        let family = token_lineage::with_descendants(&stored, named.ok_or_else(missing)?);
+        check_caller_survives(caller, &family, is_forced)?;
+        for token in family {
             tx.delete_api_token(token).await?;
             tx.tell_tenant(token.tenant.as_deref().unwrap_or_default(), format!("revoked API token {}", token.name));
             names.push(token.name.as_str());
@@ -222,6 +234,22 @@ impl Operations {
         tx.commit().await?;
         Ok(names.into_iter().map(|name| caller.shown(name).to_owned()).collect())
     }
+}
+
+/// Refuses a tenant's token the revocation of one that it came from, which would leave only an operator to help. The
+/// `family` begins with the named token.
+fn check_caller_survives(caller: &Caller, family: &[&ApiToken], is_forced: bool) -> Result<(), OpError> {
+    let Some(own) = caller.token().filter(|_| caller.tenant().is_some()) else { return Ok(()) };
+    if family.iter().skip(1).all(|descendant| descendant.hash != own.hash) || (is_forced && own.is_renewable()) {
+        return Ok(());
+    }
+    let effect = "the token of this call came from that one, and would be revoked with it";
+    if own.is_renewable() {
+        return Err(OpError::FailedPrecondition(format!(
+            "{effect}: let that one expire, or add `force` (sitectl: --force)"
+        )));
+    }
+    Err(OpError::PermissionDenied(format!("{effect}: only a renewable token or an operator may do that")))
 }
 
 fn is_seen(caller: &Caller, token: &ApiToken) -> bool {

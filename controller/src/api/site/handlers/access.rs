@@ -86,7 +86,12 @@ pub(super) async fn revoke_api_token(
     request: Request<site::ApiTokenRef>,
 ) -> SiteResult<site::RevokedApiTokens> {
     let (caller, request) = service.split(request);
-    respond(service.ops.revoke_api_token(&caller, &request.name).await.map(|names| site::RevokedApiTokens { names }))
+    let revoked = if request.force {
+        service.ops.force_api_token_revocation(&caller, &request.name).await
+    } else {
+        service.ops.revoke_api_token(&caller, &request.name).await
+    };
+    respond(revoked.map(|names| site::RevokedApiTokens { names }))
 }
 
 pub(super) async fn list_acts(

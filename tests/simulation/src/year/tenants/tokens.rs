@@ -66,7 +66,7 @@ pub(super) async fn revoke(site: &mut Site, tenant: &str) -> Result<()> {
     let tokens = site.world.tenants.tokens.get(tenant).cloned().unwrap_or_default();
     let [kept @ .., leaked, newest] = tokens.as_slice() else { return Ok(()) };
     let operators = site.controller.operators.clone();
-    let call = operators.revoke_api_token(request_of(caller, ApiTokenRef { name: leaked.name.clone() }));
+    let call = operators.revoke_api_token(request_of(caller, ApiTokenRef { name: leaked.name.clone(), force: true }));
     if ask(site, &format!("{tenant} revokes token {}", leaked.name), call).await?.is_some() {
         site.count("tokens revoked");
         site.world.tenants.revoked_tokens.extend([leaked.clone(), newest.clone()]);
