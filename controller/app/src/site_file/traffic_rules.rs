@@ -70,6 +70,10 @@ fn rules_of(section: &Section<'_>) -> Vec<site::SecurityRule> {
     if sources.len() * destinations.len() > MAX_PAIRS {
         section.fault("source", format_args!("makes more than {MAX_PAIRS} rules with the destinations"));
     }
+    let is_for_ipv6 = sources.iter().chain(&destinations).any(|prefix| prefix.contains(':'));
+    if ipv6 == Some(false) && (is_for_ipv6 || protocol.eq_ignore_ascii_case("icmp6")) {
+        section.fault("ipv6", "is false, but the rule has an IPv6 prefix or `icmp6`");
+    }
     let pairs = sources.iter().flat_map(|source| destinations.iter().map(move |destination| (source, destination)));
     let rule = |(number, (source, destination)): (usize, (&String, &String))| site::SecurityRule {
         id: if number == 0 || id.is_empty() { id.clone() } else { format!("{id}-{}", number + 1) },

@@ -96,7 +96,12 @@ fn is_any(text: &str) -> bool {
 }
 
 /// A rule, which has the name `at` in errors and this place in its list.
-pub fn parse_rule(at: &str, place: usize, rule: site::SecurityRule) -> Result<SecurityRule, RuleFault> {
+pub fn parse_rule(at: &str, place: usize, mut rule: site::SecurityRule) -> Result<SecurityRule, RuleFault> {
+    // The API cannot tell a false `ipv6` from an absent one, so a prefix or `icmp6` is enough to say it.
+    let is_ipv6 = |text: &str| text.parse::<Prefix>().is_ok_and(|prefix| prefix.net().addr().is_ipv6());
+    let names_ipv6 = |text: &str| !is_any(text) && is_ipv6(text);
+    rule.ipv6 |=
+        names_ipv6(&rule.source) || names_ipv6(&rule.destination) || rule.protocol.eq_ignore_ascii_case("icmp6");
     let wrong = |field: &str, text: &str, why: &str| {
         RuleFault::new(format!("{at}.{field}"), format_args!("`{}` {why}", text.escape_default()))
     };
@@ -106,8 +111,7 @@ pub fn parse_rule(at: &str, place: usize, rule: site::SecurityRule) -> Result<Se
         }
         let net = text.parse::<Prefix>().map_err(|error| wrong(field, text, &error.to_string()))?.net();
         match (net, rule.ipv6) {
-            (IpNet::V6(_), false) => Err(wrong(field, text, "is not of the rule's family: IPv6 needs `ipv6: true`")),
-            (IpNet::V4(_), true) => Err(wrong(field, text, "is not of the rule's family: it has `ipv6: true`")),
+            (IpNet::V4(_), true) => Err(wrong(field, text, "is not of the rule's family, which is IPv6")),
             _ => Ok(Some(net)),
         }
     };

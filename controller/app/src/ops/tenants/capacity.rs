@@ -14,7 +14,9 @@ use crate::{
         caller::{Caller, Permission},
         context::Operations,
         detailed_error::DetailedError,
+        error::OpError,
         paging::Page,
+        reason::Reason,
         tenant_name::{TenantFilter, TenantName},
         vacancies::{Vacancies, Vacancy, is_vacant},
     },
@@ -38,6 +40,11 @@ impl Operations {
         caller.require(Permission::ReadBelongings)?;
         let name = caller.tenant_for("tenant", tenant)?;
         let site = self.store.cached().await?;
+        // An identity provider can vouch for a tenant that the site does not have.
+        if let Some(own) = caller.tenant().filter(|own| site.tenants.get(own).is_empty()) {
+            let why = format!("there is no tenant `{}`", own.escape_default());
+            return Err(OpError::NotFound(why).because(Reason::UnknownTenant).into());
+        }
         // The rules get an empty name if the request is for no tenant in particular.
         let name_for_rules = name.as_ref().map_or("", TenantName::as_str);
         let mut counted = self.vacancies(&site).await;

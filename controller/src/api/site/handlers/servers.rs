@@ -5,6 +5,7 @@ use proto::{site, tenants};
 use tonic::Request;
 
 use super::convert::{SiteResult, reasoned};
+use crate::access::Admission;
 use crate::api::{
     call::{Callers as _, site_status, warned},
     site::service::SiteService,
@@ -30,8 +31,17 @@ pub(super) async fn list_servers(
     service: &SiteService,
     request: Request<tenants::ListServersRequest>,
 ) -> SiteResult<tenants::Servers> {
+    let admission = Admission::of(&request);
     let (caller, request) = service.split(request);
-    reasoned(service.ops.list_servers_detailed(&caller, &request).await)
+    let listed = service.ops.list_servers_detailed(&caller, &request);
+    if request.wait_for.is_empty() {
+        return reasoned(listed.await);
+    }
+    // The caller's token can be revoked while it waits.
+    tokio::select! {
+        page = listed => admission.refusal().map_or_else(|| reasoned(page), Err),
+        refusal = admission.lost() => Err(refusal),
+    }
 }
 
 pub(super) async fn get_server(
