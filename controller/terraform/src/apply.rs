@@ -9,12 +9,14 @@
 //! A server takes many minutes to become ready. If a failed or interrupted wait returned only its error, the tenant
 //! would pay for a server that OpenTofu no longer knows.
 
+use std::time::Instant;
+
 use crate::{
     api::Api,
     error::{Error, Result},
     object::Object,
-    plan::Change,
-    resource::{Readiness, Resource},
+    plan::{Change, Warning},
+    resource::{LAG_PATIENCE, Readiness, Resource},
     state::{Private, fill_unknown},
 };
 
@@ -24,19 +26,27 @@ pub(crate) struct Apply<'a> {
     pub(crate) api: &'a Api,
     pub(crate) state: Option<Object>,
     pub(crate) private: Private,
+    pub(crate) warnings: Vec<Warning>,
 }
 
 impl Apply<'_> {
     /// Creates or updates the resource, or deletes it if nothing is planned.
     pub(crate) async fn run(&mut self, planned: Option<Object>) -> Result<()> {
         // What the plan has passed on must not stay in the state.
-        self.private.was_protected = false;
+        self.private.predecessor = None;
         let fault = self.private.fault.take();
+        self.private.claim_for(self.api.owner())?;
         match (self.state.clone(), planned) {
             (None, Some(planned)) => self.create(&planned).await,
             (Some(prior), Some(planned)) => self.update(&Change { prior, planned }).await,
             (Some(prior), None) => {
-                self.resource.delete(self.api, prior.text("id"), fault.as_deref()).await?;
+                let id = prior.text("id");
+                match self.resource.delete(self.api, id, fault.as_deref()).await {
+                    Err(refusal) if refusal.has_reason("in_use") => {
+                        self.warnings.push(self.resource.delete_when_unused(self.api, id, refusal).await?);
+                    }
+                    decided => decided?,
+                }
                 self.state = None;
                 Ok(())
             }
@@ -55,7 +65,9 @@ impl Apply<'_> {
         }
         let created = self.state.insert(fill_unknown(schema, planned, &shown));
         self.resource.finish_creation(self.api, created).await?;
-        self.wait_until_ready(shown.text("id"), planned).await
+        let created = created.clone();
+        self.wait_until_ready(shown.text("id"), planned).await?;
+        self.resource.finish_ready(self.api, &created).await
     }
 
     async fn update(&mut self, change: &Change) -> Result<()> {
@@ -75,12 +87,18 @@ impl Apply<'_> {
 
     async fn wait_until_ready(&mut self, id: &str, planned: &Object) -> Result<()> {
         let mut wait = self.api.wait();
+        let began = Instant::now();
         loop {
             let shown = self.resource.read(self.api, id).await?.ok_or_else(|| Error::Missing(id.to_owned()))?;
             self.state = Some(fill_unknown(self.resource.schema(), planned, &shown));
             match self.resource.readiness(&shown) {
                 Readiness::Ready => return Ok(()),
-                Readiness::Pending(why) => wait.pause(why).await?,
+                Readiness::Lagging(detail) if began.elapsed() > LAG_PATIENCE => {
+                    self.warnings
+                        .push(Warning { summary: format!("`{}` is not settled yet", shown.text("name")), detail });
+                    return Ok(());
+                }
+                Readiness::Pending(why) | Readiness::Lagging(why) => wait.pause(why).await?,
                 Readiness::Failed(why) => return Err(Error::Failed(why)),
             }
         }

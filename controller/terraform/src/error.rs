@@ -2,6 +2,8 @@
 
 use reqwest::StatusCode;
 
+use crate::owner::Owner;
+
 pub(crate) type Result<T, E = Error> = std::result::Result<T, E>;
 
 #[derive(Debug, thiserror::Error)]
@@ -18,6 +20,12 @@ pub(crate) enum Error {
     Missing(String),
     #[error("the server `{0}` is protected: first apply `protected = false` alone")]
     Protected(String),
+    #[error("the tainted server `{0}` is protected, so it cannot be replaced: run `tofu untaint` on it")]
+    TaintedAndProtected(String),
+    #[error("the state belongs to {stored}, but the token is that of {present}: check `token` and `endpoint`")]
+    OtherOwner { stored: Owner, present: Owner },
+    #[error("{0}")]
+    Contradiction(String),
     #[error("it has failed: {0}")]
     Failed(String),
     #[error("the time is up, and {0}")]

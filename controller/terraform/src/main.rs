@@ -9,9 +9,11 @@
 
 mod api;
 mod apply;
+mod check;
 mod data_sources;
 mod error;
 mod object;
+mod owner;
 mod plan;
 mod plugin;
 mod resource;

@@ -33,6 +33,10 @@ impl Object {
         self.0.get(name).unwrap_or(&Value::Known(Json::Null))
     }
 
+    pub(crate) fn has_unknown(&self, names: &[&str]) -> bool {
+        names.iter().any(|name| self.is_unknown(name))
+    }
+
     pub(crate) fn is_unknown(&self, name: &str) -> bool {
         matches!(self.value(name), Value::Unknown(_))
     }
@@ -42,6 +46,14 @@ impl Object {
         match self.value(name) {
             Value::Known(json) => json,
             Value::Unknown(_) => &Json::Null,
+        }
+    }
+
+    /// Returns an attribute with null for each part of it that is not known yet.
+    pub(crate) fn known_part(&self, name: &str) -> Json {
+        match self.value(name) {
+            Value::Known(json) => json.clone(),
+            Value::Unknown(packed) => unpack_known(packed),
         }
     }
 
@@ -129,6 +141,16 @@ fn unpack(packed: &Packed) -> Option<Json> {
     }
 }
 
+fn unpack_known(packed: &Packed) -> Json {
+    match packed {
+        Packed::Array(items) => items.iter().map(unpack_known).collect(),
+        Packed::Map(entries) => {
+            entries.iter().filter_map(|(key, value)| Some((key.as_str()?, unpack_known(value)))).collect()
+        }
+        _ => unpack(packed).unwrap_or_default(),
+    }
+}
+
 fn pack(json: &Json) -> Packed {
     match json {
         Json::Null => Packed::Nil,
@@ -156,6 +178,7 @@ mod tests {
         let object = Object::decode(bytes).unwrap().unwrap();
         assert!(object.is_unknown("a"));
         assert_eq!(object.get("b"), 7);
+        assert_eq!(object.known_part("a"), serde_json::json!(["x", null]));
         assert_eq!(Object::encode(Some(&object)), bytes);
     }
 

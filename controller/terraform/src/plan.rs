@@ -1,4 +1,4 @@
-//! Plans a change from the configuration and the prior state, without asking the site.
+//! Plans a change from the configuration and the prior state. `check` then asks the site about it.
 
 use serde_json::Value as Json;
 
@@ -70,11 +70,16 @@ pub(crate) fn plan_update(schema: &[Attribute], prior: Object, config: &Object) 
         }
     }
     if planned != prior {
-        for attribute in schema.iter().filter(|attribute| attribute.mode == Mode::Status) {
-            planned.set_value(attribute.name, Value::unknown());
-        }
+        forget_status(schema, &mut planned);
     }
     Plan { change: Change { prior, planned }, replaced_for, fault: None, warnings: Vec::new() }
+}
+
+/// Any update can change the attributes that tell how a resource is doing.
+pub(crate) fn forget_status(schema: &[Attribute], planned: &mut Object) {
+    for attribute in schema.iter().filter(|attribute| attribute.mode == Mode::Status) {
+        planned.set_value(attribute.name, Value::unknown());
+    }
 }
 
 /// Returns the value that the configuration asks for, or `None` if it leaves the attribute to the site.

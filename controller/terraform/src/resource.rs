@@ -1,19 +1,27 @@
 //! What the provider has to know about one kind of resource.
 
+use std::time::Duration;
+
 use async_trait::async_trait;
 
 use crate::{
     api::Api,
-    error::Result,
+    check::{Run, Step},
+    error::{Error, Result},
     object::Object,
-    plan::{Change, Plan},
+    plan::{Change, Plan, Warning},
     schema::{Attribute, Mode, Type},
 };
+
+/// So long an apply waits for a resource that is [`Readiness::Lagging`].
+pub(crate) const LAG_PATIENCE: Duration = Duration::from_secs(30);
 
 /// Whether a resource works. The texts are the site's explanation.
 pub(crate) enum Readiness {
     Ready,
     Pending(String),
+    /// It works, but waits for something that may take until an operator acts.
+    Lagging(String),
     Failed(String),
 }
 
@@ -35,9 +43,21 @@ pub(crate) trait Resource: Send + Sync {
         Ok(())
     }
 
+    fn review_creation(&self, _config: &Object) -> Result<()> {
+        Ok(())
+    }
+
+    /// Returns the site's refusal of a configuration, or its warning. What is not known yet is not checked.
+    async fn check(&self, _api: &Api, _run: &Run, _step: Step<'_>, _config: &Object) -> Result<Option<String>> {
+        Ok(None)
+    }
+
     fn review_deletion(&self, _prior: &Object) -> Result<()> {
         Ok(())
     }
+
+    /// Learns that the plan deletes a resource without a successor.
+    fn note_deletion(&self, _prior: &Object) {}
 
     fn readiness(&self, _shown: &Object) -> Readiness {
         Readiness::Ready
@@ -54,10 +74,20 @@ pub(crate) trait Resource: Send + Sync {
         Ok(())
     }
 
+    /// Makes the changes that have to wait until a new resource works.
+    async fn finish_ready(&self, _api: &Api, _created: &Object) -> Result<()> {
+        Ok(())
+    }
+
     async fn update(&self, api: &Api, change: &Change) -> Result<Object>;
 
-    /// Returns once the resource is gone. `fault` is that of the plan.
+    /// Returns once the site has accepted the deletion. `fault` is that of the plan.
     async fn delete(&self, api: &Api, id: &str, fault: Option<&str>) -> Result<()>;
+
+    /// Leaves a deletion to the site that it has refused because the resource is in use, or returns that `refusal`.
+    async fn delete_when_unused(&self, _api: &Api, _id: &str, refusal: Error) -> Result<Warning> {
+        Err(refusal)
+    }
 }
 
 pub(crate) const ID: Attribute = Attribute::new("id", Type::Text, Mode::Output, "The site's id, or else the name.");
@@ -67,6 +97,11 @@ pub(crate) const NAME: Attribute = Attribute::new("name", Type::Text, Mode::Requ
 pub(crate) fn with_name_as_id(mut shown: Object) -> Object {
     shown.set("id", shown.get("name").clone());
     shown
+}
+
+/// Returns false for a VPC or a group whose deletion the site has accepted.
+pub(crate) fn is_active(shown: &Object) -> bool {
+    shown.text("state") != "deleting"
 }
 
 /// Explains the `state` and the `details` of a server or an address.

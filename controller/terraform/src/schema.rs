@@ -59,6 +59,7 @@ pub(crate) struct Attribute {
     pub(crate) forces_replacement: bool,
     pub(crate) is_awaited: bool,
     pub(crate) is_shown_differently: bool,
+    pub(crate) is_refreshed: bool,
     /// Returns true if two values mean the same.
     pub(crate) is_same: fn(&Json, &Json) -> bool,
 }
@@ -74,6 +75,7 @@ impl Attribute {
             forces_replacement: false,
             is_awaited: false,
             is_shown_differently: false,
+            is_refreshed: true,
             is_same: Json::eq,
         }
     }
@@ -97,6 +99,11 @@ impl Attribute {
     /// has drifted only if the site shows another value than it did after that write.
     pub(crate) const fn shown_differently(self) -> Self {
         Self { is_shown_differently: true, ..self }
+    }
+
+    /// It keeps what the site showed after the write that set it.
+    pub(crate) const fn never_refreshed(self) -> Self {
+        Self { is_refreshed: false, ..self }
     }
 
     pub(crate) const fn compared_by(self, is_same: fn(&Json, &Json) -> bool) -> Self {

@@ -7,7 +7,7 @@ use reqwest::{
     header::{AUTHORIZATION, HeaderMap, IF_NONE_MATCH, RETRY_AFTER},
     redirect,
 };
-use serde_json::Value as Json;
+use serde_json::{Value as Json, json};
 use tokio_util::sync::CancellationToken;
 use uuid::Uuid;
 
@@ -18,6 +18,7 @@ use super::{
 use crate::{
     error::{Error, Result, with_causes},
     object::{Object, text},
+    owner::Owner,
 };
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
@@ -26,12 +27,18 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(130);
 /// A site that has never answered more likely has another address than an outage.
 const FIRST_CONTACT_TIMEOUT: Duration = Duration::from_secs(30);
 
+struct Answer {
+    body: Object,
+    warning: Option<String>,
+}
+
 /// A path is given as its segments below `/api/v1`.
 pub(crate) struct Api {
     client: Client,
     endpoint: Url,
     timeout: Duration,
     interrupted: CancellationToken,
+    owner: Owner,
 }
 
 impl Api {
@@ -49,33 +56,37 @@ impl Api {
         if is_loopback(&endpoint) {
             builder = builder.no_proxy();
         }
-        let api = Self { client: builder.build()?, endpoint, timeout: timeout.min(FIRST_CONTACT_TIMEOUT), interrupted };
-        api.check_endpoint().await?;
-        api.check_token().await?;
-        Ok(Self { timeout, ..api })
+        let first_timeout = timeout.min(FIRST_CONTACT_TIMEOUT);
+        let api =
+            Self { client: builder.build()?, endpoint, timeout: first_timeout, interrupted, owner: Owner::default() };
+        let owner = api.read_owner().await?;
+        Ok(Self { timeout, owner, ..api })
     }
 
-    /// A wrong path or an older controller would answer "not found" to a read, and resources would leave the state.
-    async fn check_endpoint(&self) -> Result<()> {
-        match self.list("public-addresses", "public_addresses").await {
-            Ok(_) => Ok(()),
+    /// Asks whose token this is. A wrong path would answer "not found" to every read, and resources would leave the
+    /// state. With an operator's token, a name could stand for the resource of any tenant.
+    async fn read_owner(&self) -> Result<Owner> {
+        let wrong_endpoint = || Error::invalid("endpoint", "is not the API of a controller of Rackgate 0.6.0 or later");
+        let caller = match self.send(self.request(Method::GET, &["caller"])?).await {
             Err(Error::Refused { status: StatusCode::NOT_FOUND, .. } | Error::Incomplete(_)) => {
-                Err(Error::invalid("endpoint", "is not the API of a controller of Rackgate 0.5.0 or later"))
+                return Err(wrong_endpoint());
             }
-            Err(error) => Err(error),
+            answer => answer?,
+        };
+        if !caller.is_true("reads_server_options") {
+            return Err(wrong_endpoint());
         }
-    }
-
-    /// With an operator's token, a name could stand for the resource of any tenant.
-    async fn check_token(&self) -> Result<()> {
-        let caller = self.send(self.request(Method::GET, &["caller"])?).await?;
-        if caller.text("tenant").is_empty() {
+        if caller.text("tenant_created_at").is_empty() {
             return Err(Error::invalid(
                 "token",
                 "must be a tenant's, from `sitectl token create NAME --tenant TENANT`",
             ));
         }
-        Ok(())
+        Ok(Owner { tenant: caller.text("tenant").to_owned(), created_at: caller.text("tenant_created_at").to_owned() })
+    }
+
+    pub(crate) fn owner(&self) -> &Owner {
+        &self.owner
     }
 
     /// Begins a wait that ends with the provider's timeout.
@@ -127,6 +138,34 @@ impl Api {
         Ok(())
     }
 
+    /// Asks the site to delete something as soon as nothing uses it.
+    pub(crate) async fn delete_when_unused(&self, path: &[&str]) -> Result<()> {
+        let mut url = self.url(path)?;
+        url.set_query(Some("when_unused=true"));
+        unless_gone(self.send(self.client.delete(url)).await)?;
+        Ok(())
+    }
+
+    /// Returns the refusal or the warning that a request would get. A site that asks for patience refuses nothing.
+    pub(crate) async fn check(&self, kind: &str, request: impl Into<Json>) -> Result<Option<String>> {
+        self.check_put(kind, request, false).await
+    }
+
+    /// Works like [`Self::check`] for a PUT. If that `is_new`, it must not replace anything.
+    pub(crate) async fn check_put(&self, kind: &str, request: impl Into<Json>, is_new: bool) -> Result<Option<String>> {
+        let mut request = self.request(Method::POST, &["request-checks"])?.json(&json!({kind: request.into()}));
+        if is_new {
+            request = request.header(IF_NONE_MATCH, "*");
+        }
+        let is_busy = |error: &Error| {
+            matches!(error, Error::Refused { status: StatusCode::CONFLICT, .. }) && error.has_reason("try_again")
+        };
+        match self.send_while(request, |error| is_transient(error) && !is_busy(error)).await {
+            Err(error) if is_busy(&error) => Ok(None),
+            decided => decided.map(|answer| answer.warning),
+        }
+    }
+
     fn request(&self, method: Method, path: &[&str]) -> Result<RequestBuilder> {
         Ok(self.client.request(method, self.url(path)?))
     }
@@ -142,6 +181,10 @@ impl Api {
     }
 
     async fn send(&self, request: RequestBuilder) -> Result<Object> {
+        Ok(self.send_while(request, is_transient).await?.body)
+    }
+
+    async fn send_while(&self, request: RequestBuilder, is_repeated: impl Fn(&Error) -> bool) -> Result<Answer> {
         let mut wait = self.wait();
         loop {
             let attempt = request.try_clone().ok_or(Error::Protocol("a value that no request can carry"))?;
@@ -153,7 +196,7 @@ impl Api {
                 Err(error) => Err(error.into()),
             };
             match outcome {
-                Err(error) if is_transient(&error) => wait.pause(with_causes(&error)).await?,
+                Err(error) if is_repeated(&error) => wait.pause(with_causes(&error)).await?,
                 decided => return decided,
             }
         }
@@ -173,8 +216,9 @@ fn retry_after(response: &Response) -> Option<Duration> {
     seconds.parse().ok().map(Duration::from_secs)
 }
 
-async fn read_response(response: Response) -> Result<Object> {
+async fn read_response(response: Response) -> Result<Answer> {
     let status = response.status();
+    let warning = response.headers().get("x-warning").map(|text| String::from_utf8_lossy(text.as_bytes()).into_owned());
     let body: Json = serde_json::from_slice(&response.bytes().await?).unwrap_or_default();
     if !status.is_success() {
         // A proxy's page is not quoted, since it could repeat the request's headers.
@@ -184,5 +228,5 @@ async fn read_response(response: Response) -> Result<Object> {
     if !body.is_object() && status != StatusCode::NO_CONTENT {
         return Err(Error::Incomplete("a JSON object"));
     }
-    Ok(body.into())
+    Ok(Answer { body: body.into(), warning })
 }

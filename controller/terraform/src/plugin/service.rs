@@ -17,13 +17,14 @@ use super::wire::{
 use crate::{
     api::{Api, SETTINGS, Settings},
     apply::Apply,
+    check::{self, Run, judge},
     data_sources::DATA_SOURCES,
     error::{Error, Result},
     object::Object,
-    plan::{Warning, plan_creation, plan_update},
+    plan::{Change, Warning, plan_creation, plan_update},
     resource::{Readiness, Resource},
     resources,
-    state::{Private, conform, refresh},
+    state::{Predecessor, Private, conform, refresh},
     validate::validate,
 };
 
@@ -32,12 +33,13 @@ type Answer<T> = Result<Response<T>, Status>;
 pub(super) struct Service {
     resources: Vec<Box<dyn Resource>>,
     api: OnceLock<Api>,
+    run: Run,
     interrupted: CancellationToken,
 }
 
 impl Service {
     pub(super) fn new(interrupted: CancellationToken) -> Self {
-        Self { resources: resources::all(), api: OnceLock::new(), interrupted }
+        Self { resources: resources::all(), api: OnceLock::new(), run: Run::default(), interrupted }
     }
 
     fn resource(&self, type_name: &str) -> Result<&dyn Resource> {
@@ -72,49 +74,92 @@ impl Service {
     async fn read(&self, request: ReadRequest) -> Result<ReadResponse> {
         let resource = self.resource(&request.type_name)?;
         let mut state = decode(request.state)?.unwrap_or_default();
+        let mut private = Private::decode(&request.private);
+        private.claim_for(self.api()?.owner())?;
         let Some(shown) = resource.read(self.api()?, state.text("id")).await? else {
             return Ok(ReadResponse { state: encode(None), ..ReadResponse::default() });
         };
-        let mut private = Private::decode(&request.private);
         refresh(resource.schema(), &mut state, &mut private, &shown);
+        self.run.note_refreshed(resource.type_name(), as_predecessor(resource, &state));
 
         // An empty plan must not suggest that all is well.
         let mut diagnostics = Vec::new();
-        if let Readiness::Pending(detail) | Readiness::Failed(detail) = resource.readiness(&shown) {
+        if let Readiness::Pending(detail) | Readiness::Lagging(detail) | Readiness::Failed(detail) =
+            resource.readiness(&shown)
+        {
             let summary = format!("The {} `{}` is not ready", resource.type_name(), state.text("name"));
             diagnostics.push(wire::warning(Warning { summary, detail }));
         }
         Ok(ReadResponse { state: encode(Some(&state)), private: private.encode(), diagnostics })
     }
 
-    fn plan(&self, request: ChangeRequest) -> Result<PlanResponse> {
+    async fn plan(&self, request: ChangeRequest) -> Result<PlanResponse> {
         let resource = self.resource(&request.type_name)?;
+        let mut private = Private::decode(&request.private);
+        private.claim_for(self.api()?.owner())?;
         let prior = decode(request.prior)?;
         let Some(config) = decode(request.config)? else {
-            resource.review_deletion(&prior.unwrap_or_default())?;
-            return Ok(PlanResponse { planned: encode(None), private: request.private, ..PlanResponse::default() });
+            let prior = prior.unwrap_or_default();
+            resource.review_deletion(&prior)?;
+            resource.note_deletion(&prior);
+            self.run.note_deletion(resource.type_name(), prior.text("name"))?;
+            return Ok(PlanResponse { planned: encode(None), private: private.encode(), ..PlanResponse::default() });
         };
-        let mut private = Private::decode(&request.private);
-        let Some(prior) = prior else {
-            // A replacement is planned as an update and then as a creation, whose private data the deletion gets.
-            if private.was_protected {
-                return Err(Error::Protected(config.text("name").to_owned()));
-            }
-            let planned = encode(Some(&plan_creation(resource.schema(), &config)));
-            return Ok(PlanResponse { planned, private: request.private, ..PlanResponse::default() });
-        };
+        let Some(prior) = prior else { return self.plan_creation(resource, &config, &private).await };
 
         let mut plan = plan_update(resource.schema(), prior, &config);
         resource.review_update(&mut plan)?;
+        let Change { prior, planned } = &plan.change;
+        if plan.replaced_for.is_empty() && planned != prior {
+            plan.warnings.extend(self.check(resource, check::Step::Update { prior }, &config).await?);
+        }
         private.fault = plan.fault;
-        private.was_protected = resource.review_deletion(&plan.change.prior).is_err();
+        private.predecessor = Some(as_predecessor(resource, prior));
         let path = |name: &str| Path { steps: vec![Step { attribute: name.to_owned() }] };
         Ok(PlanResponse {
-            planned: encode(Some(&plan.change.planned)),
+            planned: encode(Some(planned)),
             requires_replace: plan.replaced_for.into_iter().map(path).collect(),
             private: private.encode(),
             diagnostics: plan.warnings.into_iter().map(wire::warning).collect(),
         })
+    }
+
+    /// A replacement is planned as an update and then as a creation, whose private data the deletion gets.
+    async fn plan_creation(&self, resource: &dyn Resource, config: &Object, private: &Private) -> Result<PlanResponse> {
+        let tainted = self.run.refreshed(resource.type_name(), config.text("name"));
+        let step = match (&private.predecessor, &tainted) {
+            (Some(replaced), _) if replaced.is_protected => return Err(Error::Protected(replaced.name.clone())),
+            (None, Some(tainted)) if tainted.is_protected => {
+                return Err(Error::TaintedAndProtected(tainted.name.clone()));
+            }
+            (Some(predecessor), _) | (None, Some(predecessor)) => {
+                check::Step::Replacement { predecessor, fault: private.fault.as_deref() }
+            }
+            (None, None) => check::Step::Creation,
+        };
+        resource.review_creation(config)?;
+        let warning = self.check(resource, step, config).await?;
+        Ok(PlanResponse {
+            planned: encode(Some(&plan_creation(resource.schema(), config))),
+            private: private.encode(),
+            diagnostics: warning.into_iter().map(wire::warning).collect(),
+            ..PlanResponse::default()
+        })
+    }
+
+    async fn check(&self, resource: &dyn Resource, step: check::Step<'_>, config: &Object) -> Result<Option<Warning>> {
+        let name = config.text("name");
+        if name.is_empty() {
+            return Ok(None);
+        }
+        self.run.note_step(resource.type_name(), name, step)?;
+        let answer = resource.check(self.api()?, &self.run, step, config).await;
+        if let Err(refusal) = &answer
+            && !step.holds(name)
+        {
+            self.run.note_doubt(resource.type_name(), name, refusal);
+        }
+        judge(&format!("the {} `{name}`", resource.type_name()), name, step, answer)
     }
 
     async fn apply(&self, request: ChangeRequest) -> Result<ApplyResponse> {
@@ -131,8 +176,10 @@ impl Service {
             api: self.api()?,
             state: prior,
             private: Private::decode(&request.private),
+            warnings: Vec::new(),
         };
-        let Diagnostics { diagnostics } = diagnose(&attempt, apply.run(planned).await);
+        let Diagnostics { mut diagnostics } = diagnose(&attempt, apply.run(planned).await);
+        diagnostics.extend(apply.warnings.into_iter().map(wire::warning));
         Ok(ApplyResponse { state: encode(apply.state.as_ref()), private: apply.private.encode(), diagnostics })
     }
 
@@ -145,6 +192,14 @@ impl Service {
     async fn read_list(&self, type_name: &str) -> Result<Object> {
         let source = DATA_SOURCES.iter().find(|source| source.type_name == type_name);
         source.ok_or(Error::Protocol("an unknown data source"))?.read(self.api()?).await
+    }
+}
+
+fn as_predecessor(resource: &dyn Resource, state: &Object) -> Predecessor {
+    Predecessor {
+        id: state.text("id").to_owned(),
+        name: state.text("name").to_owned(),
+        is_protected: resource.review_deletion(state).is_err(),
     }
 }
 
@@ -208,7 +263,7 @@ impl Provider for Service {
 
     async fn plan_resource_change(&self, request: Request<ChangeRequest>) -> Answer<PlanResponse> {
         let failed = |error| PlanResponse { diagnostics: failure("plan the change", &error), ..Default::default() };
-        Ok(Response::new(self.plan(request.into_inner()).unwrap_or_else(failed)))
+        Ok(Response::new(self.plan(request.into_inner()).await.unwrap_or_else(failed)))
     }
 
     async fn apply_resource_change(&self, request: Request<ChangeRequest>) -> Answer<ApplyResponse> {

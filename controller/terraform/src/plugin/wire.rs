@@ -32,7 +32,17 @@ pub(super) fn encode(object: Option<&Object>) -> Option<Encoded> {
 pub(super) fn failure(attempt: &str, error: &Error) -> Vec<Diagnostic> {
     let mut detail = with_causes(error);
     if error.has_reason("name_taken") {
-        detail.push_str("\n\nChoose another name, or import what has this one.");
+        detail.push_str(
+            "\n\nChoose another name, or import what has this one. If another resource of this file gives the name up, \
+             apply that first. With `create_before_destroy`, a successor needs another name.",
+        );
+    }
+    if error.has_reason("in_use") && attempt.starts_with("delete") {
+        detail.push_str(
+            "\n\nOpenTofu deletes before it updates. If this run also changes what uses it, apply that first, with \
+             `-target` and the address of that resource. A VPC that is replaced needs a new name, so that its servers \
+             are replaced with it.",
+        );
     }
     vec![Diagnostic { severity: Severity::Error.into(), summary: format!("Cannot {attempt}"), detail }]
 }

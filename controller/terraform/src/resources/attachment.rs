@@ -3,7 +3,7 @@
 //! This is a resource of its own, so that a server's user data can name the address without a circle of dependencies,
 //! and so that a failed attachment does not make OpenTofu replace the address.
 
-use std::net::Ipv4Addr;
+use std::{net::Ipv4Addr, time::Instant};
 
 use async_trait::async_trait;
 use serde_json::json;
@@ -15,7 +15,7 @@ use crate::{
     error::{Error, Result},
     object::Object,
     plan::Change,
-    resource::{ID, Readiness, Resource, describe_state, with_name_as_id},
+    resource::{ID, LAG_PATIENCE, Readiness, Resource, describe_state, with_name_as_id},
     schema::{
         Attribute,
         Mode::{Output, Required, Status},
@@ -58,6 +58,7 @@ impl Resource for Attachment {
         match shown.text("state") {
             "attached" => Readiness::Ready,
             "failed" => Readiness::Failed(describe_state(shown)),
+            _ if shown.is_true("awaits_former_server") => Readiness::Lagging(describe_state(shown)),
             _ => Readiness::Pending(describe_state(shown)),
         }
     }
@@ -84,9 +85,12 @@ impl Resource for Attachment {
 
     async fn delete(&self, api: &Api, id: &str, _fault: Option<&str>) -> Result<()> {
         unless_gone(api.post(&[PATH, id, "detach"], json!({})).await)?;
+        // The site keeps the address from other tenants until the former server's network has confirmed its end.
         let mut wait = api.wait();
+        let began = Instant::now();
         while let Some(address) = api.get(&[PATH, id]).await?
             && address.text("state") == "pending"
+            && began.elapsed() < LAG_PATIENCE
         {
             wait.pause(describe_state(&address)).await?;
         }

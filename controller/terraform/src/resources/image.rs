@@ -4,6 +4,7 @@ use async_trait::async_trait;
 
 use crate::{
     api::Api,
+    check::{Run, Step},
     error::Result,
     object::Object,
     plan::Change,
@@ -47,6 +48,13 @@ impl Resource for Image {
 
     fn schema(&self) -> &'static [Attribute] {
         SCHEMA
+    }
+
+    async fn check(&self, api: &Api, _run: &Run, step: Step<'_>, config: &Object) -> Result<Option<String>> {
+        if config.has_unknown(FIELDS) {
+            return Ok(None);
+        }
+        api.check_put("image", config.body(&[FIELDS, &["name"]].concat()), !step.holds(config.text("name"))).await
     }
 
     async fn read(&self, api: &Api, id: &str) -> Result<Option<Object>> {

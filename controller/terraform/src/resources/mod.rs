@@ -6,6 +6,7 @@ mod partition;
 mod public_address;
 mod security_group;
 mod server;
+mod server_check;
 mod server_plan;
 mod ssh_key;
 mod vpc;

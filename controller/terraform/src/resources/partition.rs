@@ -5,6 +5,7 @@ use serde_json::json;
 
 use crate::{
     api::Api,
+    check::{Run, Step},
     error::{Error, Result},
     object::Object,
     plan::Change,
@@ -25,6 +26,14 @@ impl Resource for Partition {
 
     fn schema(&self) -> &'static [Attribute] {
         SCHEMA
+    }
+
+    async fn check(&self, api: &Api, _run: &Run, step: Step<'_>, config: &Object) -> Result<Option<String>> {
+        match api.check("partition", json!({"config": config.body(&["name"])})).await {
+            // A renamed partition takes no further key.
+            Err(refusal) if refusal.has_reason("limit_reached") && !matches!(step, Step::Creation) => Ok(None),
+            answer => answer,
+        }
     }
 
     async fn read(&self, api: &Api, id: &str) -> Result<Option<Object>> {

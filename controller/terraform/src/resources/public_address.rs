@@ -4,6 +4,7 @@ use async_trait::async_trait;
 
 use crate::{
     api::Api,
+    check::{Run, Step},
     error::{Error, Result},
     object::Object,
     plan::Change,
@@ -33,6 +34,17 @@ impl Resource for PublicAddress {
 
     fn schema(&self) -> &'static [Attribute] {
         SCHEMA
+    }
+
+    async fn check(&self, api: &Api, _run: &Run, step: Step<'_>, config: &Object) -> Result<Option<String>> {
+        if config.is_unknown("pool") {
+            return Ok(None);
+        }
+        match api.check("public_address", config.body(&["name", "pool"])).await {
+            // The predecessor is given back first.
+            Err(refusal) if refusal.has_reason("quota_exceeded") && !matches!(step, Step::Creation) => Ok(None),
+            answer => answer,
+        }
     }
 
     async fn read(&self, api: &Api, id: &str) -> Result<Option<Object>> {

@@ -5,10 +5,11 @@ use serde_json::{Value as Json, json};
 
 use crate::{
     api::Api,
-    error::Result,
+    check::{Run, Step},
+    error::{Error, Result},
     object::{Object, items},
-    plan::Change,
-    resource::{ID, NAME, Resource, with_name_as_id},
+    plan::{Change, Warning},
+    resource::{ID, NAME, Resource, is_active, with_name_as_id},
     schema::{
         Attribute,
         Mode::{EmptyByDefault, Optional, Required},
@@ -31,7 +32,7 @@ const RULE: &[Attribute] = &[
     Attribute::new("destination", Text, Optional, "A prefix; by default everybody."),
     Attribute::new("source_ports", Text, Optional, "Such as `22` or `80,8000-8080`; by default all."),
     Attribute::new("destination_ports", Text, Optional, "Such as `22` or `80,8000-8080`; by default all."),
-    Attribute::new("ipv6", Bool, Optional, "The rule is for IPv6 instead of IPv4."),
+    Attribute::new("ipv6", Bool, Optional, "The rule is for IPv6, which an IPv6 prefix says too."),
     Attribute::new("priority", Number, Optional, "Lower ones come first, and equal ones in their order."),
 ];
 
@@ -47,8 +48,18 @@ impl Resource for SecurityGroup {
         SCHEMA
     }
 
+    async fn check(&self, api: &Api, _run: &Run, step: Step<'_>, config: &Object) -> Result<Option<String>> {
+        // What is not known yet is left out, and with it a rule that cannot do without.
+        let is_whole = |rule: &&Json| RULE.iter().all(|field| field.mode != Required || !rule[field.name].is_null());
+        let mut known = config.clone();
+        known.set("rule", Json::from_iter(items(&config.known_part("rule")).iter().filter(is_whole).cloned()));
+        let mut group = to_request(&known);
+        group["name"] = config.get("name").clone();
+        api.check_put("security_group", group, !step.holds(config.text("name"))).await
+    }
+
     async fn read(&self, api: &Api, id: &str) -> Result<Option<Object>> {
-        Ok(api.get(&[PATH, id]).await?.map(to_attributes))
+        Ok(api.get(&[PATH, id]).await?.filter(is_active).map(to_attributes))
     }
 
     async fn create(&self, api: &Api, planned: &Object) -> Result<Object> {
@@ -62,12 +73,21 @@ impl Resource for SecurityGroup {
     async fn delete(&self, api: &Api, id: &str, _fault: Option<&str>) -> Result<()> {
         api.delete(&[PATH, id]).await
     }
+
+    /// OpenTofu deletes a group before it gives the group's servers another one.
+    async fn delete_when_unused(&self, api: &Api, id: &str, _refusal: Error) -> Result<Warning> {
+        api.delete_when_unused(&[PATH, id]).await?;
+        Ok(Warning {
+            summary: format!("The security group `{id}` is deleted once nothing uses it"),
+            detail: "It stays in effect for each server and VPC until that gets another group.".to_owned(),
+        })
+    }
 }
 
 fn to_request(planned: &Object) -> Json {
     let fields: Vec<&str> = RULE.iter().map(|field| field.name).collect();
     let rules: Json = items(planned.get("rule")).iter().map(|rule| Object::from(rule.clone()).body(&fields)).collect();
-    json!({"stateful_egress": planned.get("stateful_egress"), "rules": rules})
+    json!({"stateful_egress": planned.is_true("stateful_egress"), "rules": rules})
 }
 
 fn to_attributes(mut group: Object) -> Object {

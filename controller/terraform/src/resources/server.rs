@@ -1,14 +1,22 @@
 //! Creates, changes and releases one server. `server_plan` decides which of these a change needs.
 
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::{
+    collections::BTreeMap,
+    sync::{Mutex, MutexGuard, PoisonError},
+    time::{Duration, Instant},
+};
 
 use async_trait::async_trait;
 use serde_json::{Map, Value as Json, json};
 use uuid::Uuid;
 
-use super::server_plan::{self, DIGEST_PREFIX, SCHEMA};
+use super::{
+    server_check::{PlannedServers, is_shortage},
+    server_plan::{self, DIGEST_PREFIX, SCHEMA},
+};
 use crate::{
     api::{Api, unless_gone},
+    check::{Run, Step},
     error::{Error, Result},
     object::{Object, items},
     plan::{Change, Plan},
@@ -17,13 +25,60 @@ use crate::{
 };
 
 const PATH: &str = "servers";
-const CREATED_WITH: &[&str] = &["name", "type", "vpc", "placement_group", "same", "image", "user_data", "ssh_keys"];
+const CREATED_WITH: &[&str] =
+    &["name", "type", "vpc", "placement_group", "placement_group_size", "same", "image", "user_data", "ssh_keys"];
 const PATCHED: &[&str] = &["security_group", "partition", "labels", "protected"];
+
+/// A creation waits until no server has been released for so long. Otherwise the first successor in a placement group
+/// would join members that are about to go.
+const QUIET_TIME: Duration = Duration::from_secs(2);
+/// For so long the site may see no host on its way back, although this run has released one. A host that has just been
+/// wiped can be withheld for a moment.
+const SHORTAGE_PATIENCE: Duration = Duration::from_secs(90);
 
 #[derive(Default)]
 pub(super) struct Server {
-    /// A host that this run has released is free only after its wipe, so a lack of hosts is then worth waiting for.
-    has_released_host: AtomicBool,
+    planned: PlannedServers,
+    releases: Mutex<Releases>,
+}
+
+/// The servers that this run has released.
+#[derive(Default)]
+struct Releases {
+    /// The map has the id of the last one of each placement group.
+    by_group: BTreeMap<String, String>,
+    last_at: Option<Instant>,
+}
+
+impl Server {
+    fn releases(&self) -> MutexGuard<'_, Releases> {
+        self.releases.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn has_just_released(&self) -> bool {
+        self.releases().last_at.is_some_and(|at| at.elapsed() < QUIET_TIME)
+    }
+
+    /// Sends a request for a server, and repeats it while the hosts or the quota that it lacks are on their way back.
+    async fn create_when_possible(&self, api: &Api, body: Map<String, Json>) -> Result<Object> {
+        let mut wait = api.wait();
+        let mut last_hope = Instant::now();
+        loop {
+            let refusal = match api.post(&[PATH], body.clone()).await {
+                Err(refusal) if is_shortage(&refusal) => refusal,
+                decided => return decided,
+            };
+            if api.check("servers", json!({"request": body})).await.is_ok() {
+                last_hope = Instant::now();
+            } else {
+                let has_released = self.releases().last_at.is_some();
+                if !has_released || refusal.has_reason("quota_exceeded") || last_hope.elapsed() > SHORTAGE_PATIENCE {
+                    return Err(refusal);
+                }
+            }
+            wait.pause(refusal.to_string()).await?;
+        }
+    }
 }
 
 #[async_trait]
@@ -50,6 +105,18 @@ impl Resource for Server {
         server_plan::review(plan)
     }
 
+    fn review_creation(&self, config: &Object) -> Result<()> {
+        server_plan::check_placement(config)
+    }
+
+    async fn check(&self, api: &Api, run: &Run, step: Step<'_>, config: &Object) -> Result<Option<String>> {
+        self.planned.check(api, run, step, config, creation(config)).await
+    }
+
+    fn note_deletion(&self, prior: &Object) {
+        self.planned.note_release(prior.text("id"));
+    }
+
     fn review_deletion(&self, prior: &Object) -> Result<()> {
         server_plan::check_unprotected(prior)
     }
@@ -71,20 +138,26 @@ impl Resource for Server {
     }
 
     async fn create(&self, api: &Api, planned: &Object) -> Result<Object> {
-        let mut body = planned.body(&[CREATED_WITH, PATCHED].concat());
-        // Without an id of its own, the request would return the server that an equal request has created.
-        body.insert("request_id".to_owned(), Uuid::new_v4().to_string().into());
         let mut wait = api.wait();
-        let created = loop {
-            match api.post(&[PATH], body.clone()).await {
-                Err(error) if error.has_reason("no_capacity") && self.has_released_host.load(Ordering::Relaxed) => {
-                    wait.pause(error.to_string()).await?;
-                }
-                decided => break decided?,
-            }
-        };
+        while self.has_just_released() {
+            wait.pause("other servers are being released".to_owned()).await?;
+        }
+        let mut body = creation(planned);
+        if let Some(former) = self.releases().by_group.get(planned.text("placement_group")) {
+            body.insert("replaces".to_owned(), former.as_str().into());
+        }
+        let created = self.create_when_possible(api, body).await;
+        self.planned.note_created(planned.text("name"));
+        let created = created?;
         let server = items(created.get("servers")).first().ok_or(Error::Incomplete("the server"))?;
         Ok(to_attributes(server.clone().into()))
+    }
+
+    async fn finish_ready(&self, api: &Api, created: &Object) -> Result<()> {
+        if created.is_true("protected") {
+            api.patch(&[PATH, created.text("id")], created.body(&["protected"])).await?;
+        }
+        Ok(())
     }
 
     async fn update(&self, api: &Api, change: &Change) -> Result<Object> {
@@ -100,25 +173,43 @@ impl Resource for Server {
     }
 
     async fn delete(&self, api: &Api, id: &str, fault: Option<&str>) -> Result<()> {
+        let released = api.get(&[PATH, id]).await?;
         if let Some(fault) = fault {
             unless_gone(api.post(&[PATH, id, "return-broken"], json!({"summary": fault})).await)?;
         } else {
             api.delete(&[PATH, id]).await?;
         }
-        self.has_released_host.store(true, Ordering::Relaxed);
-
-        // Until it is gone, the server counts for the quota and holds its VPC.
-        let mut wait = api.wait();
-        while let Some(server) = api.get(&[PATH, id]).await? {
-            wait.pause(describe_state(&server)).await?;
+        // The site finishes the release by itself, and the server stands in nobody's way meanwhile.
+        let mut releases = self.releases();
+        releases.last_at = Some(Instant::now());
+        if let Some(server) = released.filter(|server| !server.text("placement_group").is_empty()) {
+            releases.by_group.insert(server.text("placement_group").to_owned(), id.to_owned());
         }
         Ok(())
     }
 }
 
+/// Returns the request for a new server. That is protected only once it works, so that a tainted one can be replaced.
+fn creation(planned: &Object) -> Map<String, Json> {
+    let mut body = planned.body(&[CREATED_WITH, PATCHED].concat());
+    body.remove("protected");
+    if planned.text("placement_group").is_empty() {
+        body.remove("placement_group_size");
+    }
+    // Without an id of its own, the request would return the server that an equal request has created.
+    body.insert("request_id".to_owned(), Uuid::new_v4().to_string().into());
+    body
+}
+
+fn keys_of(planned: &Object) -> Map<String, Json> {
+    let mut body = planned.body(&["ssh_keys"]);
+    body.insert("remove_ssh_keys".to_owned(), items(planned.get("ssh_keys")).is_empty().into());
+    body
+}
+
 fn reinstallation(change: &Change) -> Map<String, Json> {
-    let mut body = change.planned.body(&["image", "ssh_keys"]);
-    body.insert("remove_ssh_keys".to_owned(), items(change.planned.get("ssh_keys")).is_empty().into());
+    let mut body = keys_of(&change.planned);
+    body.extend(change.planned.body(&["image"]));
     // Unchanged user data is left out, since the state of an imported server has only its digest.
     body.extend(change.planned.body(&change.changed(&["user_data"])));
     body
@@ -126,6 +217,9 @@ fn reinstallation(change: &Change) -> Map<String, Json> {
 
 fn patch(change: &Change) -> Map<String, Json> {
     let mut body = change.planned.body(&change.changed(PATCHED));
+    if change.changes("ssh_keys") && !change.changes("reinstallations") {
+        body.insert("next_system".to_owned(), keys_of(&change.planned).into());
+    }
     if change.changes("labels") {
         let former_keys = change.prior.get("labels").as_object().into_iter().flat_map(Map::keys);
         let removed = former_keys.filter(|key| change.planned.get("labels").get(key).is_none());

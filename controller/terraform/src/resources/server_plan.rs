@@ -11,8 +11,8 @@ use serde_json::Value as Json;
 
 use crate::{
     error::{Error, Result},
-    object::{Object, Value, text},
-    plan::{Plan, Warning},
+    object::{Object, Value, items, text},
+    plan::{Change, Plan, Warning, forget_status},
     resource::{ID, NAME},
     schema::{
         Attribute,
@@ -33,6 +33,9 @@ pub(super) const SCHEMA: &[Attribute] = &[
     Attribute::new("type", Text, SiteDefault, "May be left out if the site has one type.").replacing(),
     Attribute::new("vpc", Text, SiteDefault, "May be left out if the tenant has one VPC.").replacing(),
     Attribute::new("placement_group", Text, KeptByDefault, "The servers with one value share a rack.").replacing(),
+    // Only the group's first server needs it, so a change of it changes no server.
+    Attribute::new("placement_group_size", Number, EmptyByDefault, "The group begins in a rack with room for so many.")
+        .compared_by(|_, _| true),
     Attribute::new("same", Text, KeptByDefault, "What the group shares instead: a label's key, or `rack=NAME`.")
         .compared_by(same_placement)
         .replacing(),
@@ -62,11 +65,12 @@ pub(super) const SCHEMA: &[Attribute] = &[
     ),
     Attribute::new("rack", Text, Output, "The rack of its host."),
     Attribute::new("addresses", TextList, Output, "Its private addresses."),
-    Attribute::new("installed_ssh_keys", TextSet, Output, "The keys of its last installation.")
-        .compared_by(same_in_any_order),
+    Attribute::new("installed_ssh_keys", TextSet, Output, "The keys of the provider's last installation.")
+        .never_refreshed(),
     Attribute::new("reinstallations", Number, Output, "How often the provider has overwritten its system.").awaited(),
     Attribute::new("state", Text, Status, "Such as `ready`."),
     Attribute::new("details", Text, Status, "What it waits for, or what is wrong with it."),
+    Attribute::new("conditions", TextList, Status, "What is in its way, such as `degraded`."),
 ];
 
 pub(super) fn review(plan: &mut Plan) -> Result<()> {
@@ -79,9 +83,17 @@ pub(super) fn review(plan: &mut Plan) -> Result<()> {
     if !plan.replaced_for.is_empty() {
         return check_unprotected(&plan.change.prior);
     }
-    if !to_install.is_empty() {
+    if let Err(refusal) = check_placement(&plan.change.planned) {
+        let summary = format!("The `same` of `{}` has no effect", plan.change.prior.text("name"));
+        plan.warnings.push(Warning { summary, detail: format!("{refusal}.") });
+    }
+    if needs_another_installation(&plan.change) {
+        plan_reinstallation(plan, true, "its last installation has failed");
+    } else if !to_install.is_empty() {
         check_unprotected(&plan.change.prior)?;
-        plan_reinstallation(plan, &to_install);
+        // OpenTofu plans again once all is known. If the values then turn out unchanged, nothing is reinstalled.
+        let is_certain = !to_install.iter().all(|cause| plan.change.planned.is_unknown(cause));
+        plan_reinstallation(plan, is_certain, &format!("a change of `{}`", to_install.join("` and `")));
     } else if plan.change.changes("ssh_keys") {
         plan.warnings.push(Warning {
             summary: format!("The server `{}` keeps its former keys", plan.change.prior.text("name")),
@@ -99,6 +111,21 @@ pub(super) fn check_unprotected(prior: &Object) -> Result<()> {
     Ok(())
 }
 
+/// Each server is created by a request of its own, so without a group there is none that it could share a rack with.
+pub(super) fn check_placement(config: &Object) -> Result<()> {
+    let has_group = !config.text("placement_group").is_empty() || config.is_unknown("placement_group");
+    let same = config.text("same");
+    if !has_group && !same.is_empty() && !same.starts_with("rack=") {
+        return Err(Error::invalid("same", "needs `placement_group`, unless it names a rack as `rack=NAME`"));
+    }
+    Ok(())
+}
+
+fn needs_another_installation(Change { prior, planned }: &Change) -> bool {
+    let has_failed = items(prior.get("conditions")).contains(&Json::from("installation_failed"));
+    has_failed && planned.is_true("reinstall_in_place") && planned.get("image") != "" && !prior.is_true("protected")
+}
+
 fn review_fault(plan: &mut Plan) -> Result<()> {
     let attribute = "replace_as_broken";
     if plan.change.planned.is_unknown(attribute) {
@@ -112,19 +139,19 @@ fn review_fault(plan: &mut Plan) -> Result<()> {
     Ok(())
 }
 
-fn plan_reinstallation(plan: &mut Plan, causes: &[&str]) {
+fn plan_reinstallation(plan: &mut Plan, is_certain: bool, cause: &str) {
     let planned = &mut plan.change.planned;
-    // OpenTofu plans again once all is known. If the values then turn out unchanged, nothing is reinstalled.
-    if causes.iter().all(|cause| planned.is_unknown(cause)) {
-        planned.set_value("reinstallations", Value::unknown());
-    } else {
+    if is_certain {
         let so_far = planned.get("reinstallations").as_u64().unwrap_or_default();
         planned.set("reinstallations", so_far + 1);
+    } else {
+        planned.set_value("reinstallations", Value::unknown());
     }
+    forget_status(SCHEMA, planned);
     planned.set_value("installed_ssh_keys", Value::unknown());
     plan.warnings.push(Warning {
         summary: format!("The system's disk of `{}` will be overwritten", planned.text("name")),
-        detail: format!("The server has `reinstall_in_place`, and a change of `{}`.", causes.join("` and `")),
+        detail: format!("The server has `reinstall_in_place`, and {cause}."),
     });
 }
 
@@ -186,6 +213,16 @@ mod tests {
             let plan = plan(json!({"image": "debian"}), config).unwrap();
             assert!(plan.replaced_for.is_empty() && plan.change.changes("reinstallations"));
             assert_eq!(plan.warnings[0].summary, "The system's disk of `web` will be overwritten");
+        }
+    }
+
+    #[test]
+    fn a_failed_installation_is_repeated_only_in_place_and_unprotected() {
+        for (in_place, protected, is_repeated) in [(true, false, true), (false, false, false), (true, true, false)] {
+            let config = json!({"image": "debian", "reinstall_in_place": in_place, "protected": protected});
+            let mut prior = config.clone();
+            prior["conditions"] = json!(["installation_failed"]);
+            assert_eq!(plan(prior, config).unwrap().change.changes("reinstallations"), is_repeated);
         }
     }
 

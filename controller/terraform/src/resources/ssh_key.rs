@@ -4,6 +4,7 @@ use async_trait::async_trait;
 
 use crate::{
     api::Api,
+    check::{Run, Step},
     error::Result,
     object::Object,
     plan::{Change, Plan, Warning},
@@ -40,6 +41,13 @@ impl Resource for SshKey {
             });
         }
         Ok(())
+    }
+
+    async fn check(&self, api: &Api, _run: &Run, step: Step<'_>, config: &Object) -> Result<Option<String>> {
+        if config.is_unknown("public_key") {
+            return Ok(None);
+        }
+        api.check_put("ssh_key", config.body(&["name", "public_key"]), !step.holds(config.text("name"))).await
     }
 
     async fn read(&self, api: &Api, id: &str) -> Result<Option<Object>> {

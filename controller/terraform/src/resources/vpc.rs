@@ -2,13 +2,15 @@
 
 use async_trait::async_trait;
 use serde_json::{Value as Json, json};
+use uuid::Uuid;
 
 use crate::{
     api::Api,
+    check::{Run, Step},
     error::{Error, Result},
     object::{Object, items, text},
     plan::{Change, Plan},
-    resource::{ID, NAME, Resource},
+    resource::{ID, NAME, Resource, is_active},
     schema::{
         Attribute,
         Mode::{EmptyByDefault, SiteDefault},
@@ -18,6 +20,7 @@ use crate::{
 };
 
 const PATH: &str = "vpcs";
+const CREATED_WITH: &[&str] = &["name", "prefixes", "virtualization", "nameservers", "domain"];
 const SCHEMA: &[Attribute] = &[
     ID,
     NAME.replacing(),
@@ -54,13 +57,28 @@ impl Resource for Vpc {
         Ok(())
     }
 
+    async fn check(&self, api: &Api, _run: &Run, step: Step<'_>, config: &Object) -> Result<Option<String>> {
+        if matches!(step, Step::Update { .. }) || config.is_unknown("prefixes") {
+            return Ok(None);
+        }
+        let mut body = config.body(CREATED_WITH);
+        let Step::Replacement { predecessor, .. } = step else { return api.check("vpc", body).await };
+        // The predecessor still has its name, its prefixes and its part of the tenant's blocks.
+        if predecessor.name == config.text("name") {
+            body.insert("name".to_owned(), format!("{:.8}", Uuid::new_v4().to_string()).into());
+        }
+        match api.check("vpc", body).await {
+            Err(refusal) if refusal.has_reason("refused") || refusal.has_reason("limit_reached") => Ok(None),
+            answer => answer,
+        }
+    }
+
     async fn read(&self, api: &Api, id: &str) -> Result<Option<Object>> {
-        Ok(api.get(&[PATH, id]).await?.map(to_attributes))
+        Ok(api.get(&[PATH, id]).await?.filter(is_active).map(to_attributes))
     }
 
     async fn create(&self, api: &Api, planned: &Object) -> Result<Object> {
-        let body = planned.body(&["name", "prefixes", "virtualization", "nameservers", "domain"]);
-        api.post(&[PATH], body).await.map(to_attributes)
+        api.post(&[PATH], planned.body(CREATED_WITH)).await.map(to_attributes)
     }
 
     async fn finish_creation(&self, api: &Api, created: &Object) -> Result<()> {

@@ -1,0 +1,194 @@
+//! Asks the site about a planned change, so that nothing is deleted for a successor that the site would refuse.
+//!
+//! OpenTofu plans one resource at a time, and tells the provider nothing of the others. So the provider remembers what it
+//! has seen in this run. A resource is planned after those that it refers to, which makes their new names known in time.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::{Mutex, MutexGuard, PoisonError},
+};
+
+use crate::{
+    error::{Error, Result, with_causes},
+    object::Object,
+    plan::Warning,
+    state::Predecessor,
+};
+
+/// What a plan does to a resource.
+#[derive(Clone, Copy)]
+pub(crate) enum Step<'a> {
+    Creation,
+    Update { prior: &'a Object },
+    Replacement { predecessor: &'a Predecessor, fault: Option<&'a str> },
+}
+
+impl Step<'_> {
+    /// Returns true if the resource, or its predecessor, has this name now.
+    pub(crate) fn holds(self, name: &str) -> bool {
+        match self {
+            Self::Creation => false,
+            Self::Update { prior } => prior.text("name") == name,
+            Self::Replacement { predecessor, .. } => predecessor.name == name,
+        }
+    }
+}
+
+/// The type and the name of a resource.
+type Key = (&'static str, String);
+
+/// What the provider has seen of all resources in this run.
+#[derive(Default)]
+pub(crate) struct Run(Mutex<Seen>);
+
+#[derive(Default)]
+struct Seen {
+    refreshed: BTreeMap<Key, Predecessor>,
+    /// The plan gives these names to resources, or changes the resources that have them.
+    new_names: BTreeSet<Key>,
+    created: BTreeSet<Key>,
+    /// The site would refuse these now, for these reasons.
+    doubtful: BTreeMap<Key, String>,
+    /// The plan deletes the resources with these names.
+    given_up: BTreeSet<Key>,
+    /// Successors name these, which exist already. The map has one such successor for each.
+    needed: BTreeMap<Key, String>,
+}
+
+impl Seen {
+    fn check_not_given_up(&self, key: &Key) -> Result<()> {
+        let (type_name, name) = key;
+        match self.needed.get(key) {
+            Some(user) if self.given_up.contains(key) && !self.new_names.contains(key) => Err(Error::Contradiction(
+                format!("the successor `{user}` names the {type_name} `{name}`, which this plan deletes"),
+            )),
+            _ => Ok(()),
+        }
+    }
+}
+
+impl Run {
+    fn seen(&self) -> MutexGuard<'_, Seen> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(crate) fn note_refreshed(&self, type_name: &'static str, resource: Predecessor) {
+        self.seen().refreshed.insert((type_name, resource.name.clone()), resource);
+    }
+
+    /// Returns the resource that the state has under a name. A tainted one is known only so: its successor is planned
+    /// like a new resource.
+    pub(crate) fn refreshed(&self, type_name: &'static str, name: &str) -> Option<Predecessor> {
+        self.seen().refreshed.get(&(type_name, name.to_owned())).cloned()
+    }
+
+    /// Notes a step that leaves a resource with this name. It refuses a name that two new resources want.
+    pub(crate) fn note_step(&self, type_name: &'static str, name: &str, step: Step<'_>) -> Result<()> {
+        let key = (type_name, name.to_owned());
+        self.seen().new_names.insert(key.clone());
+        if !matches!(step, Step::Update { .. }) && !self.seen().created.insert(key) {
+            return Err(Error::Contradiction(format!("two resources of the type {type_name} get the name `{name}`")));
+        }
+        match step {
+            Step::Replacement { predecessor, .. } if predecessor.name != name => {
+                self.note_deletion(type_name, &predecessor.name)
+            }
+            Step::Update { prior } if prior.text("name") != name => self.note_deletion(type_name, prior.text("name")),
+            _ => Ok(()),
+        }
+    }
+
+    pub(crate) fn note_doubt(&self, type_name: &'static str, name: &str, refusal: &Error) {
+        self.seen().doubtful.insert((type_name, name.to_owned()), refusal.to_string());
+    }
+
+    /// Notes that a name will stand for nothing, and refuses that if a successor needs it.
+    pub(crate) fn note_deletion(&self, type_name: &'static str, name: &str) -> Result<()> {
+        let key = (type_name, name.to_owned());
+        let mut seen = self.seen();
+        seen.given_up.insert(key.clone());
+        seen.check_not_given_up(&key)
+    }
+
+    /// Notes that a successor names a resource, and refuses it if the apply would leave none of that name.
+    pub(crate) fn note_need(&self, successor: &str, type_name: &'static str, name: &str) -> Result<()> {
+        let key = (type_name, name.to_owned());
+        let mut seen = self.seen();
+        if let Some(refusal) = seen.doubtful.get(&key) {
+            return Err(Error::Contradiction(format!(
+                "the successor `{successor}` needs the {type_name} `{name}`, but {refusal}"
+            )));
+        }
+        seen.needed.insert(key.clone(), successor.to_owned());
+        seen.check_not_given_up(&key)
+    }
+
+    /// Returns true if this run will give a name to a resource of a type. The empty name stands for any.
+    pub(crate) fn will_create(&self, type_name: &str, name: &str) -> bool {
+        self.seen().new_names.iter().any(|(of_type, new)| *of_type == type_name && (name.is_empty() || new == name))
+    }
+}
+
+/// Turns the site's answer about a step into the plan's warning, or its error.
+///
+/// A wrong value is always an error. Whatever else the site refuses now, the same apply may mend by deleting something.
+/// So that is a warning, unless the plan would delete a predecessor first.
+pub(crate) fn judge(
+    title: &str,
+    name: &str,
+    step: Step<'_>,
+    answer: Result<Option<String>>,
+) -> Result<Option<Warning>> {
+    let refusal = match answer {
+        Ok(warning) => {
+            return Ok(warning.map(|detail| Warning { summary: format!("The site warns of {title}"), detail }));
+        }
+        Err(refusal @ Error::Refused { .. }) => refusal,
+        Err(error) => return Err(error),
+    };
+    if refusal.has_reason("name_taken") && step.holds(name) {
+        return Ok(None);
+    }
+    let is_wrong = refusal.has_reason("invalid") || refusal.has_reason("forbidden") || refusal.has_reason("");
+    if is_wrong || matches!(step, Step::Replacement { .. }) {
+        return Err(refusal);
+    }
+    Ok(Some(Warning { summary: format!("The site would refuse {title} now"), detail: with_causes(&refusal) }))
+}
+
+#[cfg(test)]
+mod tests {
+    use reqwest::StatusCode;
+
+    use super::*;
+
+    #[test]
+    fn a_successor_cannot_name_what_the_plan_deletes_whichever_is_planned_first() {
+        let run = Run::default();
+        run.note_deletion("key", "ada").unwrap();
+        assert!(run.note_need("web", "key", "ada").is_err());
+        run.note_need("web", "key", "bob").unwrap();
+        assert!(run.note_deletion("key", "bob").is_err());
+
+        // Another resource takes the name over, but only one can.
+        run.note_step("key", "eve", Step::Creation).unwrap();
+        assert!(run.note_need("web", "key", "eve").is_ok() && run.note_deletion("key", "eve").is_ok());
+        assert!(run.note_step("key", "eve", Step::Creation).is_err());
+    }
+
+    #[test]
+    fn a_refusal_stops_a_replacement_and_only_a_wrong_value_stops_a_creation() {
+        let predecessor = Predecessor { id: "1".into(), name: "web".into(), is_protected: false };
+        let replacement = Step::Replacement { predecessor: &predecessor, fault: None };
+        let stops = |step, name, reason: &str| {
+            let refusal =
+                Error::Refused { status: StatusCode::CONFLICT, reason: reason.into(), message: String::new() };
+            judge("it", name, step, Err(refusal)).is_err()
+        };
+        for reason in ["unknown_name", "no_capacity", "quota_exceeded", "name_taken"] {
+            assert!(stops(replacement, "db", reason) && !stops(Step::Creation, "db", reason), "{reason}");
+        }
+        assert!(stops(Step::Creation, "db", "invalid"));
+        assert!(!stops(replacement, "web", "name_taken"));
+    }
+}

@@ -1,0 +1,149 @@
+//! Asks the site whether it would accept a server, beside the others that the same run creates and releases.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::{Mutex, MutexGuard, PoisonError},
+};
+
+use serde_json::{Map, Value as Json, json};
+
+use crate::{
+    api::Api,
+    check::{Run, Step},
+    error::{Error, Result},
+    object::{Object, items, text},
+};
+
+/// These attributes name resources of these types.
+const NAMED: [(&str, &str); 3] =
+    [("image", "rackgate_image"), ("security_group", "rackgate_security_group"), ("partition", "rackgate_partition")];
+/// These decide which hosts a server can get.
+const PLACED_BY: [&str; 4] = ["type", "placement_group", "placement_group_size", "same"];
+
+/// The servers that this run has planned to create or to release, and has not created yet.
+#[derive(Default)]
+pub(super) struct PlannedServers(Mutex<Planned>);
+
+#[derive(Default)]
+struct Planned {
+    by_name: BTreeMap<String, NewServer>,
+    released: BTreeSet<String>,
+    broken: BTreeSet<String>,
+}
+
+struct NewServer {
+    /// Servers with the same values compete for the same hosts.
+    placement: Map<String, Json>,
+    is_successor: bool,
+}
+
+impl PlannedServers {
+    fn planned(&self) -> MutexGuard<'_, Planned> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(super) fn note_release(&self, id: &str) {
+        self.planned().released.insert(id.to_owned());
+    }
+
+    pub(super) fn note_created(&self, name: &str) {
+        self.planned().by_name.remove(name);
+    }
+
+    /// Checks a step, and counts it for the later ones. `request` would create the server of `config`.
+    pub(super) async fn check(
+        &self,
+        api: &Api,
+        run: &Run,
+        step: Step<'_>,
+        config: &Object,
+        request: Map<String, Json>,
+    ) -> Result<Option<String>> {
+        if matches!(step, Step::Replacement { .. }) {
+            note_needs(run, config)?;
+        }
+        let mut check = match step {
+            Step::Update { prior } => update_check(prior, request),
+            Step::Creation | Step::Replacement { .. } => self.creation_check(step, config, request),
+        };
+        leave_out_new_names(run, config, &mut check);
+        match api.check("servers", check).await {
+            // Which of the new servers get what there is, only the apply would show.
+            Err(refusal)
+                if is_shortage(&refusal) && matches!(step, Step::Creation) && self.has_successor_like(config) =>
+            {
+                Err(Error::Contradiction(format!(
+                    "this server could take the place of a successor in the same plan: {refusal}"
+                )))
+            }
+            answer => answer,
+        }
+    }
+
+    fn has_successor_like(&self, config: &Object) -> bool {
+        self.planned().by_name.values().any(|other| other.is_successor && other.has_type_of(config))
+    }
+
+    fn creation_check(&self, step: Step<'_>, config: &Object, request: Map<String, Json>) -> Json {
+        let mut planned = self.planned();
+        if let Step::Replacement { predecessor, fault } = step {
+            planned.released.insert(predecessor.id.clone());
+            planned.broken.extend(fault.map(|_| predecessor.id.clone()));
+        }
+        let placement = config.body(&PLACED_BY);
+        let of_its_type = planned.by_name.values().filter(|other| other.has_type_of(config));
+        let (beside, elsewhere): (Vec<_>, Vec<_>) = of_its_type.partition(|other| other.placement == placement);
+        let check = json!({
+            "request": request,
+            "released": planned.released,
+            "broken": planned.broken,
+            "others": beside.len(),
+            "others_elsewhere": elsewhere.len(),
+            "skips_hosts": config.has_unknown(&PLACED_BY),
+        });
+        let server = NewServer { placement, is_successor: !matches!(step, Step::Creation) };
+        planned.by_name.insert(config.text("name").to_owned(), server);
+        check
+    }
+}
+
+impl NewServer {
+    /// A type can be left out only on a site that has one.
+    fn has_type_of(&self, config: &Object) -> bool {
+        self.placement.get("type").is_none_or(|own| config.get("type").is_null() || own == config.get("type"))
+    }
+}
+
+/// Returns true for a refusal for lack of hosts or of quota.
+pub(super) fn is_shortage(refusal: &Error) -> bool {
+    refusal.has_reason("no_capacity") || refusal.has_reason("quota_exceeded")
+}
+
+fn note_needs(run: &Run, config: &Object) -> Result<()> {
+    let successor = config.text("name");
+    for (attribute, type_name) in NAMED.into_iter().chain([("vpc", "rackgate_vpc")]) {
+        run.note_need(successor, type_name, config.text(attribute))?;
+    }
+    items(config.get("ssh_keys")).iter().try_for_each(|key| run.note_need(successor, "rackgate_ssh_key", text(key)))
+}
+
+/// A server that stays is checked like its own successor, in the place that it has.
+fn update_check(prior: &Object, mut request: Map<String, Json>) -> Json {
+    request.retain(|field, _| !PLACED_BY.contains(&field.as_str()));
+    request.extend(prior.body(&["vpc", "type"]));
+    json!({"request": request, "released": [prior.text("id")], "skips_hosts": true})
+}
+
+/// Takes out of a check what the site cannot know before the apply.
+fn leave_out_new_names(run: &Run, config: &Object, check: &mut Json) {
+    let vpc = text(&check["request"]["vpc"]);
+    check["skips_vpc"] = (config.is_unknown("vpc") || run.will_create("rackgate_vpc", vpc)).into();
+    let request = &mut check["request"];
+    for (attribute, type_name) in NAMED {
+        if run.will_create(type_name, config.text(attribute)) {
+            request[attribute] = "".into();
+        }
+    }
+    let keys = items(config.get("ssh_keys")).iter();
+    request["ssh_keys"] = keys.filter(|key| !run.will_create("rackgate_ssh_key", text(key))).cloned().collect();
+}
