@@ -37,9 +37,9 @@ impl Operations {
         let (mut tx, cache) = self.changes(caller)?.begin_alone().await?;
         check_tenant_exists(&cache, caller, &tenant)?;
         let tenant = tenant.as_str();
-        check_room(&cache, tenant, name)?;
         let servers = self.rollouts.servers();
         let pool = chosen_pool(&servers.public_pools, &request.pool)?;
+        check_room(&cache, tenant, name)?;
         let Some(address) = self.free_public_address(&tx, &cache, &servers.public_pools, pool, tenant) else {
             let why = format!("`{pool}` has no free address: ask an operator");
             return Err(field_error(OpError::Exhausted, "pool", why).because(Reason::LimitReached));
