@@ -49,7 +49,10 @@ impl Message {
             // serde repeats a value of the wrong type, which may be a password.
             match cause.rsplit_once(", expected ").filter(|_| cause.starts_with("invalid ")) {
                 Some((_, expected)) => Failure::invalid_at(&place, format_args!("expected {expected}")),
-                None => Failure::invalid_at(&place, cause),
+                None => match cause.strip_prefix("unrecognized field name '").and_then(|rest| rest.split_once('\'')) {
+                    Some((name, _)) if place == "the body" => Failure::invalid_at(&place, &cause).with_field(name),
+                    _ => Failure::invalid_at(&place, cause),
+                },
             }
         })
     }
