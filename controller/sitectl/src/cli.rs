@@ -294,7 +294,6 @@ mod tests {
             assert!(Cli::try_parse_from(words).is_ok(), "{line}");
         }
         for line in [
-            "instance create --host any",
             "health insert host-1 --source x",
             "host frobnicate",
             "token create dpf --role service",

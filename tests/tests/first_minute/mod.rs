@@ -2,6 +2,7 @@
 
 mod dev;
 mod init;
+mod instance_states;
 mod one_host;
 mod programs;
 mod tasks;

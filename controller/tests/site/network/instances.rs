@@ -130,7 +130,11 @@ async fn a_tenant_sees_ready_only_after_every_dpu_said_so(database: &Database) {
     assert_eq!(seen().await, (TenantState::Ready, String::new(), SyncState::Synced, 1));
     let mut sick = crate::support::acknowledgement(&dpu(1, 0), &site.config(&dpu(1, 0)).await.unwrap());
     for (probe, told, details) in [
-        ("BgpPeeringTor", None, "the host is not healthy"),
+        (
+            "BgpPeeringTor",
+            None,
+            "the host is not healthy; the host's network card reports a fault, such as a link that is down",
+        ),
         ("PostConfigCheckWait", None, "the network is checking its new configuration"),
         ("PostConfigCheckWait", Some("Please wait a minute"), "Please wait a minute"),
     ] {

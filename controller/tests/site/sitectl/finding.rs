@@ -92,11 +92,7 @@ async fn any_host_is_a_free_one_or_one_answer() {
     let site = mixed_site().await;
     let interfaces = "--interface prefix=10.20.0.0/24 --interface dpu=1,prefix=10.20.1.0/24,ip=10.20.1.9";
     site.expect(&[
-        (
-            "instance create --host any --interface dpu=2,prefix=10.20.0.0/24",
-            1,
-            "no host that fits the request is free",
-        ),
+        ("instance create --host any --interface dpu=2,prefix=10.20.0.0/24", 1, "with a DPU at position 2"),
         ("instance create --host any --interface dup=1", 2, "did you mean `dpu`?"),
         (&format!("instance create --host any {interfaces}"), 0, "host-1"),
         ("address list", 0, "10.20.1.9"),

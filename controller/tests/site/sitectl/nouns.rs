@@ -23,7 +23,7 @@ async fn create_refuses_what_exists_and_update_what_does_not() {
         ("ssh-key", file("1.pub", KEY), file("2.pub", &format!("{KEY} second")), "second"),
         ("security-group", file("1.yaml", "rules: []"), file("2.yaml", rule), "second"),
         ("extension-service", file("1.pod", "kind: Pod"), file("2.pod", "kind: Pod\nspec: {}"), "V2"),
-        ("vpc", "--prefix 10.20.0.0/24".to_owned(), "--domain second.example --source-check off".to_owned(), "off\n"),
+        ("vpc", "--prefix 10.20.0.0/24".to_owned(), "--domain second.example --source-check off".to_owned(), "off "),
     ] {
         site.expect(&[
             (&format!("{noun} update web --tenant acme {second}"), 3, "acme has no"),
@@ -92,7 +92,7 @@ async fn lists_share_their_filters_and_formats() {
     site.expect(&[
         ("dpu show host-1-dpu1", 0, "host-1-dpu1"),
         ("dpu show host-1", 3, "no DPU `host-1`"),
-        ("-o json vpc get blue", 2, "'vpc' takes: list, show, create, update, delete, peer\n"),
+        ("-o json vpc fetch blue", 2, "'vpc' takes: list, show, create, update, delete, peer\n"),
         ("vpc create red --tenant acme", 1, "--prefix"),
         ("tenant show acme", 0, "unlimited"),
         ("interlock list --host nobody", 3, "no host `nobody`"),

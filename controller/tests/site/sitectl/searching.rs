@@ -88,8 +88,14 @@ async fn a_search_finds_a_host_by_each_of_its_values_in_any_spelling() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_search_lists_exact_matches_first_and_host_show_never_guesses() {
     let site = described_site().await;
-    for (name, instance) in [("host-10", "web"), ("host-9", "web"), ("host-3", "web-1"), ("host-4", "host-5")] {
-        site.json(&format!("instance create --host {name} --vpc blue --name {instance} --allow-unhealthy")).await;
+    site.json("vpc create red --tenant globex --prefix 10.20.1.0/24").await;
+    for (name, vpc, instance) in [
+        ("host-10", "red", "web"),
+        ("host-9", "blue", "web"),
+        ("host-3", "blue", "web-1"),
+        ("host-4", "blue", "host-5"),
+    ] {
+        site.json(&format!("instance create --host {name} --vpc {vpc} --name {instance} --allow-unhealthy")).await;
     }
     for (query, limit, identified, total, listed) in [
         ("web", 0, "", 3, "host-9 host-10 host-3"),

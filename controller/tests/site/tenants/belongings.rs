@@ -69,7 +69,7 @@ async fn a_tenant_sees_what_operators_have_done_but_not_who_or_why() {
     assert_eq!(globex.get("vpcs").await["vpcs"][0]["foreign_peers"][0], peer);
     assert_eq!(globex.refusal("DELETE vpcs/blue", Value::Null).await, "409 in_use");
     globex.must("POST vpcs/blue/peerings", json!({ "peer": peer["id"], "end": true })).await;
-    assert_eq!(globex.refusal("POST vpcs/blue/peerings", json!({ "peer": peer["id"] })).await, "404 not_found");
+    assert_eq!(globex.refusal("POST vpcs/blue/peerings", json!({ "peer": peer["id"] })).await, "404 not_found peer");
 
     for (client, authors, other) in [(&globex, "token:globex the site", "acme"), (&acme, "the site the site", "globex")]
     {
@@ -92,10 +92,10 @@ async fn every_refusal_has_a_reason_that_says_whether_waiting_helps() {
     for line in deletions {
         assert_eq!(acme.refusal(line, Value::Null).await, "409 in_use", "{line}");
     }
-    // No DPU of this site confirms a change, so the release does not end.
+    // No DPU of this site confirms a change, so the release does not end. The tenant need not wait for it.
     acme.must("DELETE servers/a-2", Value::Null).await;
     for line in deletions {
-        assert_eq!(acme.refusal(line, Value::Null).await, "409 try_again", "{line}");
+        acme.must(line, Value::Null).await;
     }
 
     for (line, body, expected) in [

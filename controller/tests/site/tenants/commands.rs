@@ -10,7 +10,7 @@ async fn a_tenant_manages_several_instances_by_their_names() {
     let market = Market::start().await;
     for (line, code, words) in [
         ("instance types", 0, "gpu-8"),
-        ("instance create train --count 2 --host any --vpc blue", 2, "takes none of --count"),
+        ("instance create train --count 2 --host any --vpc blue", 1, "type: is missing"),
         ("instance create train --count 2 --type gpu-8 --same rack --vpc blue", 0, "INSTANCE"),
         ("instance list train -o name", 0, "train-1\ntrain-2"),
         ("instance update train-2 --label job=7 --protected", 0, "against deletion"),

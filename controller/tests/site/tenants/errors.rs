@@ -25,6 +25,7 @@ async fn each_call_with_reasons_names_the_field_that_it_refuses() {
         assert_eq!(operator.refusal(line, body).await, expected, "{line}");
     }
 
+    let mut wrong = Vec::new();
     for (line, body, expected) in [
         ("GET usage?from=x", Value::Null, "400 invalid from"),
         ("GET usage?page_token=x", Value::Null, "400 invalid page_token"),
@@ -42,9 +43,27 @@ async fn each_call_with_reasons_names_the_field_that_it_refuses() {
         ("PATCH servers/web-1", json!({ "labels": { "a": long } }), "400 invalid labels"),
         ("PATCH security-groups/web", json!({ "remove_rules": ["x"] }), "400 invalid remove_rules"),
         ("PATCH security-groups/web", json!({ "version": "x" }), "400 invalid version"),
-        ("PATCH security-groups/web", json!({ "add_rules": [{ "source": "x" }] }), "400 invalid"),
+        ("PATCH security-groups/web", json!({ "add_rules": [{ "protocol": "x" }] }), "400 invalid rules[0].protocol"),
+        ("PUT security-groups/web", json!({ "rules": [{ "priority": "x" }] }), "400 invalid rules[0].priority"),
+        ("GET security-groups?page_token=x", Value::Null, "400 invalid page_token"),
+        ("POST vpcs", json!({ "name": "blue" }), "409 name_taken name"),
+        ("POST vpcs", json!({ "name": "red", "prefixes": ["10.64.0.0/24"] }), "409 refused prefixes"),
+        ("PATCH vpcs/blue", json!({ "domain": "a b" }), "400 invalid domain"),
+        ("POST vpcs/blue/peerings", json!({ "peer": "red" }), "404 not_found peer"),
+        ("POST vpcs/blue/segments", json!({ "name": "back" }), "400 invalid prefixes"),
+        ("PUT vpcs/blue/security-group", json!({ "group": "none" }), "404 not_found group"),
+        ("POST ib-partitions", json!({ "config": { "name": "a", "pkey": "0x20" } }), "403 forbidden config.pkey"),
+        ("POST instances", json!({ "machine_id": { "id": "any" } }), "400 invalid config"),
+        ("GET instances?state=redy", Value::Null, "400 invalid state"),
+        ("PATCH servers/web-1", json!({ "lables": {} }), "400 invalid lables"),
+        ("PATCH servers/web-1", json!({ "next_system": { "image": "os" } }), "400 unknown_name next_system.image"),
+        ("GET wipes?host=host-1", Value::Null, "403 forbidden host"),
     ] {
-        assert_eq!(acme.refusal(line, body).await, expected, "{line}");
+        let refusal = acme.refusal(line, body).await;
+        if refusal != expected {
+            wrong.push(format!("{line}: {refusal}, not {expected}"));
+        }
     }
+    assert_eq!(wrong, [""; 0]);
     site.daemon.stop().await;
 }

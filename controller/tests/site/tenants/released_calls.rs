@@ -44,7 +44,7 @@ async fn a_batch_gets_free_hosts_all_or_none() {
     let batch = |count| json!({ "instance_requests": ([vec![any.clone(); count], vec![named.clone()]].concat()) });
     let refusal = operator.call("POST instance-batches", batch(8)).await.1;
     assert_eq!(refusal["message"], "instance_requests[7]: no host that fits the request is free");
-    assert_eq!(acme.refusal("POST instance-batches", batch(1)).await, "403 forbidden");
+    assert_eq!(acme.refusal("POST instance-batches", batch(1)).await, "403 forbidden instance_requests");
     assert_eq!(names(&acme, "").await, "");
     for (count, status) in [(2, 201), (2, 201), (1, 400), (3, 400)] {
         let response = operator.send("POST instance-batches", batch(count), &[("idempotency-key", "7")]).await;
@@ -75,7 +75,7 @@ async fn lists_filter_and_what_was_read_can_be_sent_back() {
     {
         assert_eq!(names(&acme, query).await, expected, "{query}");
     }
-    assert_eq!(acme.refusal("GET instances?state=redy", Value::Null).await, "400 invalid");
+    assert_eq!(acme.refusal("GET instances?state=redy", Value::Null).await, "400 invalid state");
     assert_eq!(each(&operator.get("vpcs?tenant=globex").await["vpcs"], "name"), "blue@globex");
     assert_eq!(globex.get("vpcs?tenant=acme").await["vpcs"], json!([]));
 
@@ -86,7 +86,7 @@ async fn lists_filter_and_what_was_read_can_be_sent_back() {
     let version = acme.get("instances/db").await["config_version"].clone();
     assert_eq!(acme.must(&line, read.clone()).await["config_version"], version, "a repeat changes nothing");
     read["metadata"]["description"] = json!("changed again");
-    assert_eq!(acme.refusal(&line, read).await, "409 stale_version");
+    assert_eq!(acme.refusal(&line, read).await, "409 stale_version if_version_match");
     site.daemon.stop().await;
 }
 

@@ -16,7 +16,7 @@ use crate::{
 /// All that a tenant may call. Whoever adds one has to make it keep to `Caller::sees`, and give the walk its values.
 const OF_TENANTS: &str = "AttachPublicAddress CreatePublicAddress DeletePublicAddress DetachPublicAddress \
     GetPublicAddress ListPublicAddresses \
-    AllocateInstance AllocateInstances AttachSecurityGroup CreateIBPartition CreateServers CreateVpc \
+    AllocateInstance AllocateInstances AttachSecurityGroup CheckRequest CreateIBPartition CreateServers CreateVpc \
     DeleteIBPartition DeleteImage DeleteSecurityGroup DeleteServer DeleteSshKey DeleteVpc FindIBPartitionIds \
     FindIBPartitionsByIds FindInstanceIds FindInstancesByIds GetCaller GetInstanceHistory GetSecurityGroup GetServer GetTenant \
     GetVpc InvokeInstancePower ListActs ListImages ListInstanceTypes ListInstances ListSecurityGroups ListServers ListSshKeys \
@@ -98,7 +98,7 @@ impl Names {
                 "vpc" | "peer" => or_name(&self.vpc),
                 "server" => or_name(&self.instance),
                 "vpc_id" => Some(self.vpc.clone()),
-                "instance_id" => Some(self.instance.clone()),
+                "instance_id" | "released" | "broken" => Some(self.instance.clone()),
                 "author" => Some(format!("token:{}", self.tenant)),
                 "host" => (style == 4).then(|| self.host.clone()),
                 "type" => Some("gpu-8".to_owned()),
@@ -112,6 +112,7 @@ impl Names {
                     "IBPartitionId" => Some(json!({ "value": self.partition })),
                     "MachineId" if style == 4 => Some(json!({ "id": self.host })),
                     "MachineId" => (message.name() == "InstanceAllocationRequest").then(|| json!({ "id": "any" })),
+                    "ServersCheck" | "CreateServersRequest" => Some(self.fill(&inner, style)),
                     "InstanceNetworkConfig" => {
                         Some(json!({ "interfaces": [{ "vpc_prefix_id": { "value": self.prefix } }] }))
                     }

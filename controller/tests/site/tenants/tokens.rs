@@ -23,14 +23,14 @@ async fn a_tenant_manages_its_tokens_within_the_limits_and_none_outlives_a_revoc
     let next = create(&acme, wanted("next", 60 * DAY, true)).await;
     let ci = create(&next, wanted("ci", DAY, false)).await;
     for (client, request, expected) in [
-        (&acme, wanted("long", 61 * DAY, false), "400 invalid"),
-        (&ci, wanted("long", 2 * DAY, false), "400 invalid"),
-        (&ci, wanted("lasting", 0, true), "403 forbidden"),
-        (&acme, json!({ "name": "x", "role": "operator" }), "403 forbidden"),
-        (&acme, json!({ "name": "x", "role": "tenant", "actions": ["tokens.renew"] }), "400 invalid"),
-        (&globex, wanted("x", 0, false), "403 forbidden"),
-        (&acme, wanted("acme", 0, false), "409 name_taken"),
-        (&operator, wanted("ci", 0, false), "409 name_taken"),
+        (&acme, wanted("long", 61 * DAY, false), "400 invalid valid_seconds"),
+        (&ci, wanted("long", 2 * DAY, false), "400 invalid valid_seconds"),
+        (&ci, wanted("lasting", 0, true), "403 forbidden renewable"),
+        (&acme, json!({ "name": "x", "role": "operator" }), "403 forbidden role"),
+        (&acme, json!({ "name": "x", "role": "tenant", "actions": ["tokens.renew"] }), "400 invalid actions"),
+        (&globex, wanted("x", 0, false), "403 forbidden tenant"),
+        (&acme, wanted("acme", 0, false), "409 name_taken name"),
+        (&operator, wanted("ci", 0, false), "409 name_taken name"),
     ] {
         assert_eq!(client.refusal("POST tokens", request.clone()).await, expected, "{request}");
     }
@@ -39,6 +39,13 @@ async fn a_tenant_manages_its_tokens_within_the_limits_and_none_outlives_a_revoc
     assert_eq!(acme.refusal("POST tokens", wanted("fifth", 0, false)).await, "429 limit_reached");
     assert_eq!(each(&acme.get("tokens").await["tokens"], "created_by"), "the site token:next token:ci token:acme");
     assert_eq!(globex.refusal("DELETE tokens/ci@acme", Value::Null).await, "404 not_found");
+    for (client, line, expected) in [
+        (&next, "DELETE tokens/acme", "409 refused"),
+        (&job, "DELETE tokens/ci", "403 forbidden"),
+        (&ci, "DELETE tokens/acme?force=true", "403 forbidden"),
+    ] {
+        assert_eq!(client.refusal(line, Value::Null).await, expected, "{line}");
+    }
     assert_eq!(acme.must("DELETE tokens/next", Value::Null).await["names"], json!(["next", "ci", "job"]));
     assert_eq!(job.refusal("GET caller", Value::Null).await, "401 unauthenticated");
 
@@ -53,5 +60,19 @@ async fn a_tenant_manages_its_tokens_within_the_limits_and_none_outlives_a_revoc
         operator.must(line, Value::Null).await;
     }
     assert_eq!(each(&operator.get("tokens").await["tokens"], "name"), "globex");
+    site.daemon.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_renewable_token_revokes_its_parent_by_force_which_also_ends_its_waits() {
+    let Market { site, acme, .. } = Market::with(&Database::sqlite(), "max_tokens = 4").await;
+    let next = create(&acme, wanted("next", DAY, true)).await;
+    acme.must("POST servers", json!({ "name": "web", "type": "cpu" })).await;
+    let (wait, revoked) = tokio::join!(
+        next.refusal("GET servers?wait_for=stopped", Value::Null),
+        next.must("DELETE tokens/acme?force=true", Value::Null)
+    );
+    assert_eq!(revoked["names"], json!(["acme", "next"]));
+    assert_eq!(wait, "401 unauthenticated");
     site.daemon.stop().await;
 }

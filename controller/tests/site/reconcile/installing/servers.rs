@@ -49,7 +49,7 @@ async fn a_repeated_restart_or_reinstallation_happens_once() {
     }
     assert_eq!(tenant.site.bmc(1).resets().len(), resets + 1);
 
-    let url = "http://192.0.2.81/next";
+    let url = "http://images.example/next";
     let image = Image { name: "next".into(), url: url.into(), sha256: "cd".repeat(32), ..Default::default() };
     tenant.site.operators.put_image(Request::new(image)).await.unwrap();
     assert_eq!(tenant.reinstall_by_name(Some("a"), "next").await.unwrap_err().code(), Code::InvalidArgument);
