@@ -61,14 +61,15 @@ class Handler(BaseHTTPRequestHandler):
                 self.forward(sent)
             self.respond(fault.status, json.dumps({"reason": fault.reason}).encode())
             return
-        status, body = self.forward(sent)
+        status, body, warning = self.forward(sent)
         if self.server.server_state and request.startswith("GET /servers/"):
             body = json.dumps(json.loads(body) | {"state": self.server.server_state}).encode()
-        self.respond(status, body)
+        self.respond(status, body, warning)
 
     do_GET = do_POST = do_PUT = do_PATCH = do_DELETE = answer
 
-    def forward(self, body: bytes) -> tuple[int, bytes]:
+    def forward(self, body: bytes) -> tuple[int, bytes, str]:
+        """Returns the status, the body and the warning of the site's response."""
         path = self.path
         if path.partition("?")[0] in LISTS:
             path += "&page_size=1" if "?" in path else "?page_size=1"
@@ -76,12 +77,14 @@ class Handler(BaseHTTPRequestHandler):
         try:
             connection.request(self.command, path, body or None, dict(self.headers))
             response = connection.getresponse()
-            return response.status, response.read()
+            return response.status, response.read(), response.getheader("X-Warning", "")
         finally:
             connection.close()
 
-    def respond(self, status: int, body: bytes) -> None:
+    def respond(self, status: int, body: bytes, warning: str = "") -> None:
         self.send_response(status)
+        if warning:
+            self.send_header("X-Warning", warning)
         self.send_header("Content-Length", str(len(body)))
         self.end_headers()
         self.wfile.write(body)

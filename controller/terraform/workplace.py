@@ -36,13 +36,19 @@ def until(what: str, holds: Callable[[], object]) -> None:
 
 
 class Workplace:
-    def __init__(self, home: Path, programs: list[Path], stack: ExitStack) -> None:
+    def __init__(self, home: Path, programs: Path, tofu: Path, stack: ExitStack) -> None:
+        """`tofu` can also be Terraform's program, which then runs under that name."""
+        (home / "bin").mkdir()
+        (home / "bin/tofu").symlink_to(tofu)
         self.home = home
         self.stack = stack
         self.environment = {
             "HOME": str(home),
             "TMPDIR": str(home),
-            "PATH": os.pathsep.join([*map(str, programs), os.environ["PATH"]]),
+            "PATH": os.pathsep.join([str(programs), str(home / "bin"), os.environ["PATH"]]),
+            # Terraform would ask its maker for a newer version.
+            "CHECKPOINT_DISABLE": "1",
+            "TF_CLI_CONFIG_FILE": str(home / ".tofurc"),
             "TF_CLI_ARGS": "-no-color",
             "TF_INPUT": "0",
             "TF_LOG": "trace",
@@ -52,7 +58,8 @@ class Workplace:
     def start_site(self) -> None:
         self.start("site-controller dev --hosts 12 --prepared-hosts 12 --port 0", "site.log")
         until("the site has started", lambda: "sitectl " in self.read("site.log"))
-        self.site = next(self.home.glob("*/controller.address")).read_text().strip()
+        self.site_directory = next(self.home.glob("*/controller.address")).parent
+        self.site = (self.site_directory / "controller.address").read_text().strip()
         self.environment["SITECTL_CONTROLLER"] = f"http://{self.site}"
         self.run(block_of_page("sitectl tenant create"))
         self.token = self.read("token").strip()
@@ -127,7 +134,17 @@ class Workplace:
         return json.loads(self.read("response").strip() or "null")
 
     def servers(self) -> dict[str, Any]:
-        return {server["name"]: server for server in self.api("GET", "servers")["servers"]}
+        """Returns the servers that are not released."""
+        listed = self.api("GET", "servers")["servers"]
+        return {server["name"]: server for server in listed if server["state"] != "terminating"}
+
+    def pull_cable(self, server: str) -> Path:
+        """Takes an uplink of a server's host down, until the returned file is removed."""
+        host = json.loads(self.run(f"sitectl instance show {server} --tenant globex -o json"))["host"]
+        cable = self.site_directory / f"uplink-down/{host}-dpu0"
+        cable.touch()
+        until("the site knows of the cable", lambda: "degraded" in self.servers()[server]["conditions"])
+        return cable
 
     def plan(self, expected: dict[str, str], options: str = "") -> str:
         """Saves a plan, which has to have exactly these actions, and returns its text."""
