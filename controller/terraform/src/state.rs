@@ -68,7 +68,7 @@ impl Private {
             }
             Some(_) => Ok(()),
             None => {
-                // Release 0.5.0 has kept a change of a server's keys to itself. Now it shows as a drift, and is sent.
+                // A state without an owner can have keys that the site lacks. They must show as a drift, to be sent.
                 self.shown.remove("ssh_keys");
                 self.owner = Some(present.clone());
                 Ok(())

@@ -32,7 +32,8 @@ pub fn read_security_group(path: &Path) -> Result<SecurityGroup, SiteFileError> 
     document.ambiguities.map_or(Ok(document.content), Err)
 }
 
-/// A response of the API in JSON or YAML, which has a version, as a file: without what names the group, and the fields that are unset.
+/// Turns a response of the API, in JSON or YAML, into a group's file. A response is known by its version. The file lacks
+/// the fields that name the group, and those that are unset.
 fn from_response(text: &str) -> Option<String> {
     // Other files are not parsed here, where the limits of `read_document` do not apply.
     if !text.contains("tenant_organization_id") && !text.trim_start().starts_with('{') {

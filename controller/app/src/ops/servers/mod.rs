@@ -15,7 +15,8 @@
 //! 1. `request` turns the names in a request into an instance's config, with `system` for the image and the keys.
 //!    `order` adds what the hosts must be like.
 //! 2. `existing` finds what a repeated or growing request has already, and `neighbours` where the others must be.
-//!    `room` chooses the rack of a new placement group, `placement` proposes hosts, and `create` allocates them. `labels` marks each instance with its request.
+//!    `room` chooses the rack of a new placement group, `placement` proposes hosts, and `create` allocates them.
+//!    `labels` marks each instance with its request.
 //!    `check` takes the same steps for a client that only asks.
 //! 3. `find` resolves the id or name in a later request, for `change`, `power`, `restart` and `list`. `unchanged` checks
 //!    the fields that an update may only repeat.
