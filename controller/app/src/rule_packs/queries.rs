@@ -122,16 +122,26 @@ impl RuleQueries {
 
     /// Returns true if the rules would decide otherwise without the alerts of the host's DPUs that `is_meant` selects.
     pub(crate) fn waits_for_dpu_alerts(&self, host: &HostRecord, is_meant: impl Fn(&HealthAlert) -> bool) -> bool {
+        let reports = host.dpus.iter().filter_map(|dpu| host.health.get(&dpu.id)).flatten();
+        if !reports.flat_map(|applied| &applied.report.alerts).any(&is_meant) {
+            return false;
+        }
+        self.decision_without_dpu_alerts(host, is_meant) != self.decision_without_dpu_alerts(host, |_| false)
+    }
+
+    /// Returns what the rules decide without the alerts of the host's DPUs that `is_meant` selects.
+    pub(crate) fn decision_without_dpu_alerts(
+        &self,
+        host: &HostRecord,
+        is_meant: impl Fn(&HealthAlert) -> bool,
+    ) -> Decision {
         let mut without = host.clone();
-        let mut has_removed_any = false;
         for (_, reports) in without.health.iter_mut().filter(|(machine, _)| host.dpu(machine).is_some()) {
             for applied in reports {
-                has_removed_any |= applied.report.alerts.iter().any(&is_meant);
                 applied.report.alerts.retain(|alert| !is_meant(alert));
             }
         }
-        let decision = |record| without_timer(self.rules.of(host).decision(&self.snapshot_now(record))).0;
-        has_removed_any && decision(host) != decision(&without)
+        without_timer(self.rules.of(host).decision(&self.snapshot_now(&without))).0
     }
 
     /// The switches of the site.
