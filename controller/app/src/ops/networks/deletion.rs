@@ -17,6 +17,8 @@
 //! 3. If a new VPC or group wants the name, give the former one a name with a random end.
 //! 4. The driver `deletions` repeats step 1, with the same checks, until that succeeds.
 
+use std::sync::Arc;
+
 use fleet::{Deletion, SecurityGroup, SiteCache, Used, Vpc, VpcPrefix};
 use store::{StoreError, Tx};
 
@@ -136,7 +138,7 @@ impl Operations {
 
     /// Refuses to change, or to begin to use, a VPC that is being deleted.
     pub(in crate::ops) fn check_vpc_stays(&self, vpc: &Vpc) -> Result<(), OpError> {
-        if self.cached_now().is_some_and(|cache| cache.is_deleting_vpc(vpc.id)) {
+        if self.cache_for_deletions()?.is_deleting_vpc(vpc.id) {
             return Err(being_deleted("VPC", &vpc.name));
         }
         Ok(())
@@ -144,10 +146,15 @@ impl Operations {
 
     /// Refuses the same for the group with this stored name.
     pub(in crate::ops) fn check_group_stays(&self, name: &str) -> Result<(), OpError> {
-        if self.cached_now().is_some_and(|cache| cache.is_deleting_group(name)) {
+        if self.cache_for_deletions()?.is_deleting_group(name) {
             return Err(being_deleted("security group", name));
         }
         Ok(())
+    }
+
+    /// Without the cache, nobody knows what is being deleted.
+    fn cache_for_deletions(&self) -> Result<Arc<SiteCache>, OpError> {
+        self.cached_now().ok_or_else(|| OpError::Unavailable("the site is being read from its database".to_owned()))
     }
 }
 
