@@ -161,7 +161,7 @@ impl Api {
             matches!(error, Error::Refused { status: StatusCode::CONFLICT, .. }) && error.has_reason("try_again")
         };
         match self.send_while(request, |error| is_transient(error) && !is_busy(error)).await {
-            Err(error) if is_busy(&error) => Ok(None),
+            Err(error) if is_busy(&error) => Ok(Some(format!("the site cannot check this request now: {error}"))),
             decided => decided.map(|answer| answer.warning),
         }
     }
