@@ -14,7 +14,7 @@ use crate::{
     ops::{OperationSettings, Operations},
     reconcile::{ReconcileSettings, Reconciler},
     rollout::{Inspector, Rollouts},
-    rule_packs::{RulePackError, RulePacks, RuleQueries, RuleSettings},
+    rule_packs::{PackDirectory, RulePackError, RulePacks, RuleQueries, RuleSettings},
 };
 
 /// A store with its rules and networks. All parts that are made from it decide by the same rules and switches, and what
@@ -51,9 +51,33 @@ impl Site {
         settings: RuleSettings,
         exempt_rules: Vec<String>,
     ) -> Result<Self, RulePackError> {
+        Self::open_with(store, network, settings, exempt_rules, PackDirectory::Offered).await
+    }
+
+    /// Is like [`Self::open_exempting`] for a controller that has lost its lock and starts again. It keeps the active
+    /// rules, also if the directory has been edited.
+    ///
+    /// # Errors
+    /// If there are no usable rules.
+    pub async fn reopen(
+        store: Store,
+        network: Option<Arc<SiteNetwork>>,
+        settings: RuleSettings,
+        exempt_rules: Vec<String>,
+    ) -> Result<Self, RulePackError> {
+        Self::open_with(store, network, settings, exempt_rules, PackDirectory::Ignored).await
+    }
+
+    async fn open_with(
+        store: Store,
+        network: Option<Arc<SiteNetwork>>,
+        settings: RuleSettings,
+        exempt_rules: Vec<String>,
+        directory: PackDirectory,
+    ) -> Result<Self, RulePackError> {
         let dirty = DirtyHosts::default();
-        let packs = Arc::new(RulePacks::open_exempting(store.clone(), dirty.clone(), settings, exempt_rules).await?);
-        Ok(Self::new(store, network, packs, dirty))
+        let packs = RulePacks::open_exempting(store.clone(), dirty.clone(), settings, exempt_rules, directory).await?;
+        Ok(Self::new(store, network, Arc::new(packs), dirty))
     }
 
     /// Starts with rules that are loaded already, and neither reads nor writes the store for that.

@@ -236,7 +236,7 @@ fn has_directory(file: &Path) -> Result<String, ServeError> {
 
 fn clients(config: &Config) -> Result<(Gatekeeper, String), ServeError> {
     let (gatekeeper, issuer) = identities::open(config)?;
-    identities::oidc(config)?;
+    identities::key_reader(config, identities::verifier(config).as_ref())?;
     config.tls.as_ref().map(|tls| TlsFiles::open(tls)?.check_expiry()).transpose()?;
     let who = match (&config.tls, issuer) {
         (_, Some(_)) => "TLS; clients need certificates, and DPUs get theirs here",

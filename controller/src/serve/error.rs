@@ -48,7 +48,7 @@ pub enum ServeError {
     /// Only a database server can be used by several controllers.
     #[error("`standby` needs a database on a PostgreSQL server, and this one is {0}")]
     Standby(String),
-    /// Another controller has taken over.
+    /// It is not returned, because a controller that has lost its lock waits for it as a standby.
     #[error("this controller has stopped, because another works on the database now ({0})")]
     LockLost(StoreError),
     /// The configuration's roles are invalid.

@@ -8,11 +8,18 @@ use app::{
     drivers::{BoardEntry, DriverState},
 };
 use fleet::Timing;
-use store::{LeaderLock, Store};
-use tracing::{error, info, warn};
+use store::{LeaderLock, Store, StoreError};
+use tracing::warn;
 use types::Timestamp;
 
-use super::{error::ServeError, stop::Stop};
+use super::stop::Stop;
+
+/// What ends a term before the signal to stop.
+pub(super) enum Interruption {
+    LockLost(StoreError),
+    /// The database's file was removed or replaced.
+    DatabaseGone(StoreError),
+}
 
 /// Runs the reconciler until `stop`, and returns the lock; `None` if work was aborted after `drain`.
 pub(super) async fn run(
@@ -22,8 +29,10 @@ pub(super) async fn run(
     stop: Stop,
     timing: &Timing,
     entry: BoardEntry,
-) -> Result<Option<LeaderLock>, ServeError> {
-    let (drain, sweep, swept) = (timing.drain(), timing.sweep(), entry.clone());
+) -> Result<Option<LeaderLock>, Interruption> {
+    let drain = timing.drain();
+    let sweep = timing.sweep();
+    let swept = entry.clone();
     let reconciler = reconciler.on_sweep(move || swept.succeeded(Some(sweep)));
     tokio::select! {
         lock = under_lock(reconciler, lock, &store, &stop, &entry, sweep) => lock.map(Some),
@@ -34,7 +43,7 @@ pub(super) async fn run(
     }
 }
 
-/// Runs the reconciler whenever the lock is held.
+/// Runs the reconciler for as long as the lock is held.
 async fn under_lock(
     reconciler: Reconciler,
     mut lock: LeaderLock,
@@ -42,35 +51,24 @@ async fn under_lock(
     stop: &Stop,
     entry: &BoardEntry,
     sweep: Duration,
-) -> Result<LeaderLock, ServeError> {
-    loop {
-        reconciler.listening_since(Timestamp::now());
-        let delay = lock.fencing_delay();
-        let may_work = async {
-            tokio::time::sleep(delay).await;
-            entry.held_back(DriverState::Paused);
-            store.until_resumed().await;
-            entry.began(Some(sweep));
-        };
-        let working = async {
-            tokio::select! {
-                () = may_work => reconciler.clone().run(stop.requested()).await,
-                () = stop.requested() => {}
-            }
-        };
-        // A lost lock aborts work immediately. The next controller reads in the journal what was under way.
-        let fault = tokio::select! {
-            () = working => return Ok(lock),
-            fault = lock.lost() => fault,
-        };
-        entry.held_back(DriverState::Standby);
-        error!(%fault, "the lock on the database is lost: work on hosts is paused until it is reacquired");
+) -> Result<LeaderLock, Interruption> {
+    reconciler.listening_since(Timestamp::now());
+    let delay = lock.fencing_delay();
+    let may_work = async {
+        tokio::time::sleep(delay).await;
+        entry.held_back(DriverState::Paused);
+        store.until_resumed().await;
+        entry.began(Some(sweep));
+    };
+    let working = async {
         tokio::select! {
-            () = stop.requested() => return Ok(lock),
-            reacquired = lock.reacquired(store) => match reacquired {
-                true => info!("the lock on the database is reacquired"),
-                false => return Err(ServeError::LockLost(fault)),
-            },
+            () = may_work => reconciler.run(stop.requested()).await,
+            () = stop.requested() => {}
         }
+    };
+    // A lost lock aborts work immediately. The next leader reads in the journal what was under way.
+    tokio::select! {
+        () = working => Ok(lock),
+        fault = lock.lost() => Err(Interruption::LockLost(fault)),
     }
 }

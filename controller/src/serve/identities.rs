@@ -23,14 +23,19 @@ pub(super) fn open(config: &Config) -> Result<(Gatekeeper, Option<Arc<Issuer>>),
     Ok((gatekeeper.behind_tls(config.tls.is_some()), issuer))
 }
 
-/// The verifier of OIDC tokens and the driver that reads its keys, if the site has an issuer.
-pub(super) fn oidc(config: &Config) -> Result<(Option<Arc<Verifier>>, Option<KeyReader>), ServeError> {
-    let Some(settings) = &config.oidc else { return Ok((None, None)) };
-    let verifier = Arc::new(Verifier::new(settings.clone()));
-    let path = settings.ca.as_ref().map_or("the system's CAs".to_owned(), |path| path.display().to_string());
-    let reader = KeyReader::new(Arc::clone(&verifier))
-        .map_err(|error| ServeError::File { path, fault: format!("{error:#}") })?;
-    Ok((Some(verifier), Some(reader)))
+/// Returns the verifier of OIDC tokens, if the site has an issuer.
+pub(super) fn verifier(config: &Config) -> Option<Arc<Verifier>> {
+    config.oidc.clone().map(|settings| Arc::new(Verifier::new(settings)))
+}
+
+/// Returns the driver that reads a verifier's keys.
+pub(super) fn key_reader(config: &Config, verifier: Option<&Arc<Verifier>>) -> Result<Option<KeyReader>, ServeError> {
+    let Some(verifier) = verifier else { return Ok(None) };
+    let ca = config.oidc.as_ref().and_then(|settings| settings.ca.as_ref());
+    let path = ca.map_or("the system's CAs".to_owned(), |path| path.display().to_string());
+    KeyReader::new(Arc::clone(verifier))
+        .map(Some)
+        .map_err(|error| ServeError::File { path, fault: format!("{error:#}") })
 }
 
 /// The files of `[tls]`, which also watch the ends of the site's other CAs.

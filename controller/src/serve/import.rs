@@ -36,15 +36,26 @@ use super::{
 /// Corrected hosts that one message lists.
 const MAX_LISTED: usize = 10;
 
+/// What a start takes from the controller's files into the site.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Import {
+    /// It takes the site file and the directory of rules.
+    All,
+    /// The database has the site file's hosts already.
+    AllButHosts,
+    /// The controller follows its own term. It has imported its files, and operators may have changed the site since.
+    NothingNew,
+}
+
 /// Loads the pause and the rules, and imports the site file: all that a start and its rehearsal do with an open
-/// database. The file's hosts are left out if the database has them already.
+/// database.
 pub(super) async fn load_site(
     store: &Store,
     config: &Config,
     file: Option<&SiteInput>,
-    has_its_hosts: bool,
+    import: Import,
 ) -> Result<Site, ServeError> {
-    let Loaded { site, .. } = load_and_correct(store, config, file, has_its_hosts).await?;
+    let Loaded { site, .. } = load_and_correct(store, config, file, import).await?;
     site.packs().note_settings().await?;
     Ok(site)
 }
@@ -63,7 +74,7 @@ pub(super) async fn load_and_correct(
     store: &Store,
     config: &Config,
     file: Option<&SiteInput>,
-    has_its_hosts: bool,
+    import: Import,
 ) -> Result<Loaded, ServeError> {
     store.load_pause().await?;
     new_site::check(store, file, config.new_site).await?;
@@ -85,7 +96,12 @@ pub(super) async fn load_and_correct(
     check_partitions(store, fabric.as_ref()).await?;
     (settings.switches.fabric_agent, settings.switches.fabric) = (fabric.is_some(), fabric.map(Arc::new));
     let exempt_rules = config.interlocks.exempt_rules.clone();
-    let site = Site::open_exempting(store.clone(), network.cloned().map(Arc::new), settings, exempt_rules).await?;
+    let shared_network = network.cloned().map(Arc::new);
+    let site = if import == Import::NothingNew {
+        Box::pin(Site::reopen(store.clone(), shared_network, settings, exempt_rules)).await?
+    } else {
+        Box::pin(Site::open_exempting(store.clone(), shared_network, settings, exempt_rules)).await?
+    };
     let site = site.with_rollouts(config.rollout, Some(inspector::of(config)));
     site.rollouts().set_configured_claims(config.claims());
     let servers = file.map(|file| file.servers.clone()).unwrap_or_default();
@@ -107,7 +123,8 @@ pub(super) async fn load_and_correct(
             Checked::Skipped(_) | Checked::Wrong(_) => (),
         }
     }
-    let corrected = import_site_file(store, active.as_deref(), file.filter(|_| !has_its_hosts), site.packs()).await?;
+    let with_hosts = if import == Import::All { file } else { None };
+    let corrected = import_site_file(store, active.as_deref(), with_hosts, site.packs()).await?;
     if let Some(file) = file {
         file.ambiguities.iter().for_each(|ambiguities| warn!("{ambiguities}"));
         file.tolerate_ambiguities(store).await?;

@@ -20,7 +20,7 @@ use tracing::info;
 use super::{
     drivers::server,
     error::ServeError,
-    sockets::{listen, local},
+    sockets::{LastingSocket, local},
 };
 use crate::{
     listen::{Scrapers, TlsFiles},
@@ -31,18 +31,20 @@ use crate::{
 /// Set once the site is open; a standby has none.
 pub(super) type OpenSources = Arc<OnceLock<Sources>>;
 
-const STANDBY: &str = "this controller is a standby\n";
+const STANDBY: &str = "this controller is a standby, or waits for its database\n";
 
 /// Starts the server, if there is to be one, and returns its address.
-pub(super) async fn start(
+pub(super) fn start(
     runner: &mut Runner,
     config: &Config,
+    socket: &LastingSocket,
     sources: &OpenSources,
     lanes: &Lanes,
     tls: Option<Arc<TlsFiles>>,
 ) -> Result<Option<SocketAddr>, ServeError> {
     let Some(wanted) = config.metrics_listen else { return Ok(None) };
-    let (listener, entry) = (listen(wanted).await?, runner.board().entry("metrics"));
+    let listener = socket.listener(wanted)?;
+    let entry = runner.board().entry("metrics");
     let address = local(&listener, wanted)?;
     let scrape = move |State(sources): State<OpenSources>| {
         entry.served();

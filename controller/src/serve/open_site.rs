@@ -1,52 +1,55 @@
 //! Opens a site: takes the leader lock of its database, loads the rules, and imports the site file.
 
-use std::{fs, sync::Arc};
-
-use app::{Catalogue, Site, check_hosts};
+use app::Site;
 use fleet::Config;
-use store::{LeadClaim, LeaderLock, Replica, Store, WaitPolicy};
+use store::{Contender, LeadClaim, LeaderLock, Replica, Store, WaitPolicy};
 use tracing::warn;
 
 use super::{
     check,
     error::ServeError,
-    import::load_site,
-    inputs::{read_firmware, read_site_file, unknown_exempt_rules},
-    management_dhcp,
-    new_site::{self, without_deleted},
-    site_input::SiteInput,
-    upgrade,
+    import::{Import, load_site},
+    inputs::unknown_exempt_rules,
+    loaded_files::LoadedFiles,
+    management_dhcp, new_site, upgrade,
 };
 
 /// An open site, which only this process changes.
 pub(super) struct OpenSite {
     pub(super) site: Site,
     pub(super) lock: LeaderLock,
-    /// Firmware that machines should have.
-    pub(super) firmware: Arc<Catalogue>,
+    pub(super) files: LoadedFiles,
 }
 
-/// Opens the site; a standby waits for that as long as it takes.
-pub(super) async fn open(config: &Config) -> Result<OpenSite, ServeError> {
+/// Opens the site; a standby waits for that as long as it takes. A controller that has led before brings its files.
+pub(super) async fn open(
+    config: &Config,
+    contender: &Contender,
+    kept: Option<LoadedFiles>,
+) -> Result<OpenSite, ServeError> {
     if config.new_site {
         check::before_writing(config)?;
     }
-    let written_at = || fs::metadata(config.site_file.as_ref()?).and_then(|file| file.modified()).ok();
-    let (first_written_at, mut firmware) = (written_at(), read_firmware(config)?);
     // Now, so that a standby does not find a mistake only when it is needed.
     let replica = config.read_replica.as_ref().map(|url| Replica::of(&config.database, url)).transpose()?;
-    let (mut site_file, (store, lock)) = read_file_and_database(config).await?;
-    let store = store.with_replica(replica);
-    let mut is_imported = false;
-    // A standby may have waited for weeks: what it has read must not replace anything.
-    if config.standby {
-        firmware = read_firmware(config)?;
-        is_imported = written_at() == first_written_at && has_all_of(&store, site_file.as_ref()).await?;
-        if !is_imported {
-            site_file = read_site_file(config).await?;
+    let has_led = kept.is_some();
+    let (mut files, (store, lock)) = match kept {
+        Some(files) => {
+            let database = take_database(config, contender, &files).await?;
+            (files, database)
         }
-    }
-    if site_file.as_ref().is_none_or(|file| file.network.is_none()) {
+        None => read_files_and_database(config, contender).await?,
+    };
+    let store = store.with_replica(replica);
+    let import = if has_led && !contender.was_replaced() {
+        Import::NothingNew
+    } else if config.standby {
+        files.refresh(config, &store).await?
+    } else {
+        Import::All
+    };
+    let site_file = files.site_file.as_deref();
+    if site_file.is_none_or(|file| file.network.is_none()) {
         warn!("there is no site file with `network`: DPUs cannot be configured");
     }
     store.start_usage_clock().await?;
@@ -57,7 +60,7 @@ pub(super) async fn open(config: &Config) -> Result<OpenSite, ServeError> {
              suspended. Put the right database back, or go on with `sitectl resume --dry-run`"
         );
     }
-    let site = match load_site(&store, config, site_file.as_ref(), is_imported).await {
+    let site = match load_site(&store, config, site_file, import).await {
         Ok(site) => site,
         Err(error) => {
             store.discard_if_unused().await;
@@ -84,39 +87,48 @@ pub(super) async fn open(config: &Config) -> Result<OpenSite, ServeError> {
     if let Err(error) = store.keep_reserve() {
         warn!(%error, "no room can be kept on the database's disk: a quarantine may fail when that is full");
     }
-    Ok(OpenSite { site, lock, firmware })
+    Ok(OpenSite { site, lock, files })
 }
 
 /// Each takes seconds on a large site, so both are read at once. But a fault in the site file must leave nothing behind: it
 /// comes first if the database would be created or migrated, or is on a server, where a standby may wait for it.
-async fn read_file_and_database(config: &Config) -> Result<(Option<SiteInput>, (Store, LeaderLock)), ServeError> {
-    let patience = if config.standby { WaitPolicy::Standby } else { WaitPolicy::UntilStopped };
-    let claim = || Store::claim_lead(&config.database, config.bmc.login_file.clone(), patience);
+async fn read_files_and_database(
+    config: &Config,
+    contender: &Contender,
+) -> Result<(LoadedFiles, (Store, LeaderLock)), ServeError> {
     if config.database.starts_with("sqlite:") && Store::is_up_to_date(&config.database).await {
-        return tokio::try_join!(read_site_file(config), async { open_database(config, claim().await?).await });
+        let database = async { open_database(config, claim(config, contender).await?).await };
+        return tokio::try_join!(LoadedFiles::read(config), database);
     }
-    let file = read_site_file(config).await?;
-    management_dhcp::check_settings(config, file.as_ref().and_then(|file| file.network.as_ref()))?;
-    new_site::refuse_missing(&config.database, file.as_ref(), config.new_site)?;
+    let files = LoadedFiles::read(config).await?;
+    let file = files.site_file.as_deref();
+    management_dhcp::check_settings(config, file.and_then(|file| file.network.as_ref()))?;
+    new_site::refuse_missing(&config.database, file, config.new_site)?;
     if config.standby {
-        upgrade::check_standby(config, file.as_ref()).await?;
+        upgrade::check_standby(config, file).await?;
     }
-    let claim = claim().await?;
-    upgrade::prepare(config, file.as_ref()).await?;
-    Ok((file, open_database(config, claim).await?))
+    let database = take_database(config, contender, &files).await?;
+    Ok((files, database))
+}
+
+/// Waits for the lock, and opens the database, which may have to be migrated.
+async fn take_database(
+    config: &Config,
+    contender: &Contender,
+    files: &LoadedFiles,
+) -> Result<(Store, LeaderLock), ServeError> {
+    let claim = claim(config, contender).await?;
+    Box::pin(upgrade::prepare(config, files.site_file.as_deref())).await?;
+    Box::pin(open_database(config, claim)).await
+}
+
+async fn claim(config: &Config, contender: &Contender) -> Result<LeadClaim, ServeError> {
+    let patience = if config.standby { WaitPolicy::Standby } else { WaitPolicy::UntilStopped };
+    Ok(contender.claim_lead(&config.database, config.bmc.login_file.clone(), patience).await?)
 }
 
 async fn open_database(config: &Config, claim: LeadClaim) -> Result<(Store, LeaderLock), ServeError> {
     let (store, lock) = claim.open(config.accept_lost_logins).await?;
     store.cached().await?;
     Ok((store, lock))
-}
-
-/// Whether the site has all hosts as the file describes them.
-async fn has_all_of(store: &Store, file: Option<&SiteInput>) -> Result<bool, ServeError> {
-    let file = file.filter(|file| !file.hosts.iter().any(app::site_file::is_expected));
-    let Some(Ok(hosts)) = file.map(|file| check_hosts(&file.hosts, &Default::default())) else { return Ok(false) };
-    let hosts = without_deleted(store, hosts).await?;
-    let (site, tx) = (store.cached().await?, store.read().await?);
-    Ok(hosts.iter().all(|host| tx.is_described(host, &site)))
 }

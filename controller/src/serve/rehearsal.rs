@@ -15,7 +15,7 @@ use super::{
     check_rule_settings,
     checked::Checked,
     error::ServeError,
-    import::{Loaded, claims_of_files, import_site_file, in_words, load_and_correct},
+    import::{Import, Loaded, claims_of_files, import_site_file, in_words, load_and_correct},
     inputs::{rule_settings, unknown_exempt_rules},
     site_input::SiteInput,
 };
@@ -48,7 +48,7 @@ pub(super) async fn on_copy(config: &Config, file: Option<&SiteInput>) -> Result
 
 async fn start(store: &Store, config: &Config, file: Option<&SiteInput>) -> Result<Rehearsed, ServeError> {
     let known = store.cached().await?.host_ids().len();
-    let Loaded { site, corrected, network } = load_and_correct(store, config, file, false).await?;
+    let Loaded { site, corrected, network } = load_and_correct(store, config, file, Import::All).await?;
 
     let unworkable = file.and_then(|file| file.network.as_ref()).map(|site| site.invalid_values());
     let mut warnings: Vec<String> =

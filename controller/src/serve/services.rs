@@ -10,7 +10,7 @@ use super::{checked::Checked, identities};
 pub(super) async fn check(config: &Config) -> Vec<(&'static str, Checked)> {
     let mut found = Vec::new();
     // A CA that cannot be read is a fault of `clients`.
-    if let Ok((_, Some(issuer))) = identities::oidc(config) {
+    if let Ok(Some(issuer)) = identities::key_reader(config, identities::verifier(config).as_ref()) {
         found.push(match issuer.check().await {
             Ok(()) => ("oidc", Checked::Fine("the issuer gives its keys".to_owned())),
             Err(error) => {

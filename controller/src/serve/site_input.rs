@@ -10,6 +10,7 @@ use store::{Store, StoreError};
 const TOLERATED: &str = "tolerated ambiguous values";
 
 /// A site file with its ambiguous values.
+#[derive(Clone)]
 pub(crate) struct SiteInput {
     pub(super) file: SiteFile,
     pub(super) servers: SiteServers,

@@ -1,6 +1,6 @@
 //! A standby: while it waits for the lead and then opens the site, it tells clients that another controller is active.
 
-use std::{future::Future, io, sync::Arc, time::Duration};
+use std::{future::Future, sync::Arc, time::Duration};
 
 use fleet::{Config, config::without_passwords};
 use store::LeaderLease;
@@ -9,7 +9,7 @@ use tonic::service::Routes;
 use tower::Layer as _;
 use tracing::info;
 
-use super::{error::ServeError, only_leader::OnlyLeader, sockets::listen, stop::Stop};
+use super::{error::ServeError, only_leader::OnlyLeader, stop::Stop};
 use crate::{
     listen::{TlsFiles, accept, is_of_this_machine, serve_grpc},
     rest::gateway,
@@ -54,16 +54,4 @@ pub(super) fn needs_server(config: &Config) -> Result<(), ServeError> {
         return Ok(());
     }
     Err(ServeError::Standby(without_passwords(&config.database)))
-}
-
-/// Listens on a standby's address. The second one has the same socket and is for the site, so that no client is turned
-/// away between the two servers.
-pub(super) async fn listen_twice(config: &Config) -> Result<(TcpListener, TcpListener), ServeError> {
-    needs_server(config)?;
-    let twice = |listener: TcpListener| {
-        let listener = listener.into_std()?;
-        Ok((TcpListener::from_std(listener.try_clone()?)?, TcpListener::from_std(listener)?))
-    };
-    let fault = |error: io::Error| ServeError::Listen { address: config.listen, fault: error.to_string() };
-    twice(listen(config.listen).await?).map_err(fault)
 }

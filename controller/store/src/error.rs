@@ -190,8 +190,9 @@ pub(super) fn failed(doing: &'static str) -> impl Fn(sqlx::Error) -> StoreError 
 /// Whether an error with this code goes away by itself. PostgreSQL's codes have five characters, SQLite's fewer.
 fn is_temporary(code: &str) -> bool {
     match code.len() {
-        // Serialization failure, deadlock, lock not available, disk full, server going down or coming up.
-        5 => matches!(code, "40001" | "40P01" | "55P03" | "53100" | "57P01" | "57P03"),
+        // Serialization failure, deadlock, lock not available, disk full, server going down or coming up, and
+        // a server that has become read-only.
+        5 => matches!(code, "40001" | "40P01" | "55P03" | "53100" | "57P01" | "57P03" | "25006"),
         // SQLITE_BUSY, SQLITE_LOCKED and SQLITE_FULL with their extended codes.
         _ => code.parse::<u32>().is_ok_and(|code| matches!(code & 0xff, 5 | 6 | 13)),
     }

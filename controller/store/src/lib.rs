@@ -26,7 +26,7 @@ mod writer;
 pub use admin::{BackupError, Copied, Inspected, back_up, back_up_logins, restore, restore_external, restore_logins};
 pub use dirty_hosts::DirtyHosts;
 pub use error::{Result, StoreError};
-pub use leader::{LeadClaim, LeaderLock, WaitPolicy, check_login_file, login_file_of};
+pub use leader::{Contender, LeadClaim, LeaderLock, WaitPolicy, check_login_file, login_file_of};
 #[allow(deprecated, reason = "a released name stays")]
 pub use released::note_restored;
 pub use sql::{CommitFate, DatabaseLoad, Interference};

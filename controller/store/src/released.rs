@@ -7,7 +7,8 @@ use types::Timestamp;
 use crate::{
     admin::{BackupError, Copied, restore_external},
     error,
-    writer::Tx,
+    leader::LeaderLock,
+    writer::{Store, Tx},
 };
 
 impl Tx {
@@ -18,6 +19,15 @@ impl Tx {
     #[deprecated(note = "it ignores the pack's purposes: use `add_new_hosts_with`")]
     pub async fn add_new_hosts(&mut self, hosts: &[&NewHost], now: Timestamp) -> error::Result<()> {
         self.add_new_hosts_with(&Purposes::default(), hosts, now).await
+    }
+}
+
+impl LeaderLock {
+    /// Returns true unless the lock was lost. After false, the caller has to start again.
+    #[deprecated(note = "a lost lock does not come back: open the database again with `Contender::claim_lead`")]
+    #[allow(clippy::unused_async, reason = "the released function is asynchronous")]
+    pub async fn reacquired(&mut self, _store: &Store) -> bool {
+        !self.is_lost()
     }
 }
 

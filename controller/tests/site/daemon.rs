@@ -190,7 +190,7 @@ async fn a_database_has_one_controller_at_a_time() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs PostgreSQL"]
-async fn needs_postgres_a_controller_without_its_lock_stops() {
+async fn needs_postgres_a_controller_without_its_lock_waits_for_it() {
     let database = Database::postgres().await;
     let dir = testbed::test_dir();
     let config = Config { database: database.url.clone(), ..config(dir.path(), "") };
@@ -216,10 +216,16 @@ async fn needs_postgres_a_controller_without_its_lock_stops() {
          WHERE locktype = 'advisory' AND granted AND CAST(objid AS BIGINT) = 7237117975334838631 & 4294967295",
     );
     assert_eq!(ended.fetch_one(&mut connection).await.unwrap().get::<i64, _>(0), 1);
-    let _other = waiting.await.unwrap();
-    let stopped = tokio::time::timeout(Duration::from_secs(60), first.task).await.expect("the first goes on");
-    let why = stopped.unwrap().unwrap_err().to_string();
-    assert!(why.starts_with("this controller has stopped, because another works on the database now"), "{why}");
+    let other = waiting.await.unwrap();
+    let mut client = first.forge().await;
+    let mut poll =
+        async || client.get_managed_host_network_config(ask(1)).await.map(drop).map_err(|status| status.code());
+    eventually("the first to refuse polls", async || poll().await == Err(Code::Unavailable)).await;
+    tokio::time::sleep(Duration::from_secs(2)).await;
+    assert_eq!(poll().await, Err(Code::Unavailable));
+    other.close().await.unwrap();
+    eventually("the first to answer again", async || poll().await.is_ok()).await;
+    first.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -1,9 +1,12 @@
-//! A controller on a PostgreSQL primary with a synchronous replica, both real: the primary dies, the replica takes over.
+//! Controllers on a PostgreSQL primary with a replica, both real, whose roles change.
 
-use std::{collections::BTreeSet, time::Duration};
+use std::{collections::BTreeSet, fs, path::Path, time::Duration};
 
 use controller::Config;
-use proto::site::{CreateVpcRequest, ListActsRequest, ListVpcsRequest, site_client::SiteClient};
+use proto::{
+    forge::{self, forge_client::ForgeClient},
+    site::{CreateVpcRequest, ListActsRequest, ListVpcsRequest, site_client::SiteClient},
+};
 use testbed::real::Postgres;
 use tokio::{
     net::{TcpListener, TcpStream},
@@ -11,11 +14,15 @@ use tokio::{
     task::JoinSet,
     time::{sleep, timeout},
 };
-use tonic::{Status, transport::Channel};
+use tonic::{Code, Status, transport::Channel};
 
-use crate::support::{TENANT, config, eventually, start};
+use crate::{
+    access::tokens::sitectl,
+    support::{Daemon, SITE_FILE_PASSWORD, TENANT, change_pack, config, copy_pack, dpu, eventually, refused, start},
+};
 
-/// The URL of an address that follows the primary, and where to say which server that is.
+/// The URL of an address that follows the primary, and where to say which server that is. As with DNS, open
+/// connections do not move.
 async fn address_of(primary: &Postgres) -> (String, watch::Sender<String>) {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let url = format!("postgres://postgres@{}/postgres", listener.local_addr().unwrap());
@@ -113,5 +120,174 @@ async fn needs_postgres_lists_come_from_the_replica_while_it_is_there() {
     replica.crash();
     assert_eq!(vpcs_created().await, Some(2));
     replica.resume();
+    daemon.stop().await;
+}
+
+/// Returns the settings of a controller that shares `logins` with the site's others.
+fn config_on(dir: &Path, database: &str, logins: &Path, more: &str) -> Config {
+    fs::create_dir_all(dir).unwrap();
+    let mut config = Config { database: database.to_owned(), ..config(dir, more) };
+    config.bmc.login_file = Some(logins.join("bmc-logins.json"));
+    config
+}
+
+/// Runs `sitectl` against these controllers, and returns what it prints if it succeeds.
+async fn try_command(dir: &Path, controllers: &str, token: &str, line: &str) -> Result<String, String> {
+    let variables = if token.is_empty() { vec![] } else { vec![("SITECTL_TOKEN", token)] };
+    let (code, output, errors) = sitectl(dir, &variables, &format!("{line} --controller {controllers}")).await;
+    if code == 0 { Ok(output) } else { Err(format!("{output}{errors}")) }
+}
+
+/// Polls as the first DPU does, and returns whether it is told to isolate its host.
+async fn is_told_quarantine(url: &str) -> Result<bool, Code> {
+    let channel = Channel::from_shared(url.to_owned())
+        .unwrap()
+        .connect()
+        .await
+        .unwrap_or_else(|error| panic!("a controller always listens: {error}"));
+    let mut client = ForgeClient::new(channel);
+    let request = forge::ManagedHostNetworkConfigRequest { dpu_machine_id: Some((&dpu(1, 0)).into()) };
+    match client.get_managed_host_network_config(request).await {
+        Ok(config) => Ok(config.into_inner().managed_host_config.unwrap().quarantine_state.is_some()),
+        Err(status) if status.code() == Code::NotFound => panic!("this would isolate the host: {status}"),
+        // A connection can end with the server that has accepted it.
+        Err(status) if std::error::Error::source(&status).is_some() => Err(Code::Unavailable),
+        Err(status) => Err(status.code()),
+    }
+}
+
+/// Makes a planned switchover, and moves the name only when the controllers have met the former primary as a replica.
+async fn switch_over(has_standby: bool) {
+    testbed::real::require(&[testbed::real::Part::Postgres]);
+    let dir = testbed::test_dir();
+    let dir = dir.path();
+    let mut primary = Postgres::start();
+    let replica = primary.start_replica();
+    let (database, follows) = address_of(&primary).await;
+    let first = start(&dir.join("a"), config_on(&dir.join("a"), &database, dir, "")).await;
+    let mut urls = vec![first.url()];
+    let mut standby = None;
+    if has_standby {
+        let listen = testbed::reserved_address().unwrap();
+        let config = Config { listen, new_site: false, ..config_on(&dir.join("b"), &database, dir, "standby = true") };
+        standby = Some(tokio::spawn(controller::serve(config, std::future::pending())));
+        eventually("the standby to listen", async || TcpStream::connect(listen).await.is_ok()).await;
+        urls.push(format!("http://{listen}"));
+    }
+
+    tokio::task::block_in_place(|| primary.switch_over_to(&replica));
+    sleep(Duration::from_secs(4)).await;
+    for url in &urls {
+        assert_eq!(is_told_quarantine(url).await, Err(Code::Unavailable));
+    }
+    assert_eq!(primary.sql("postgres", "SELECT COUNT(*) FROM pg_locks WHERE locktype = 'advisory'").trim(), "0");
+
+    follows.send(replica.url()).unwrap();
+    let moved = std::time::Instant::now();
+    let all = urls.join(",");
+    eventually("a quarantine", async || {
+        try_command(dir, &all, "", "dpu quarantine host-1 --reason leak").await.is_ok()
+    })
+    .await;
+    let mut answers = Vec::new();
+    for url in &urls {
+        answers.push(is_told_quarantine(url).await);
+    }
+    println!("the quarantine took {:?} from the move of the name", moved.elapsed());
+    answers.retain(|answer| *answer != Err(Code::Unavailable));
+    assert_eq!(answers, [Ok(true)], "one controller leads");
+    let refusal = try_command(dir, &all, "", "resume --dry-run").await.unwrap_err();
+    assert!(refusal.contains("the site is not paused"), "{refusal}");
+    first.stop().await;
+    standby.inspect(tokio::task::JoinHandle::abort);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
+async fn needs_postgres_a_controller_follows_a_switchover() {
+    Box::pin(switch_over(false)).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
+async fn needs_postgres_one_of_two_controllers_follows_a_switchover() {
+    Box::pin(switch_over(true)).await;
+}
+
+/// Waits until the daemon has lost its lock, mends the database, and waits until the daemon serves again.
+async fn comes_back(daemon: &Daemon, mend: impl FnOnce()) {
+    eventually("polls to be refused", async || is_told_quarantine(&daemon.url()).await == Err(Code::Unavailable)).await;
+    tokio::task::block_in_place(mend);
+    eventually("polls to be answered", async || is_told_quarantine(&daemon.url()).await.is_ok()).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
+async fn needs_postgres_a_failover_to_a_replica_that_was_behind_pauses_the_site() {
+    testbed::real::require(&[testbed::real::Part::Postgres]);
+    let dir = testbed::test_dir();
+    let dir = dir.path();
+    let mut primary = Postgres::start();
+    let mut replica = primary.start_replica();
+    let (database, follows) = address_of(&primary).await;
+    let daemon = start(dir, config_on(dir, &database, dir, "")).await;
+    let url = daemon.url();
+    let token = try_command(dir, &url, "", "token create leaked --role operator").await.unwrap();
+
+    primary.sql("postgres", "ALTER SYSTEM RESET synchronous_standby_names");
+    primary.sql("postgres", "SELECT pg_reload_conf()");
+    replica.crash();
+    let mark = || fs::read(dir.join("bmc-logins.progress")).ok();
+    let former_mark = mark();
+    try_command(dir, &url, "", "token delete leaked").await.unwrap();
+    eventually("the mark of progress", async || mark() != former_mark).await;
+    primary.crash();
+    comes_back(&daemon, || {
+        replica.resume();
+        replica.sql("postgres", "SELECT pg_promote()");
+        follows.send(replica.url()).unwrap();
+    })
+    .await;
+
+    let refusal = try_command(dir, &url, token.trim(), "host list").await.unwrap_err();
+    assert!(refusal.contains("is suspended, because the site's database is an older copy"), "{refusal}");
+    let dry_run = try_command(dir, &url, "", "resume --dry-run").await.unwrap();
+    assert!(dry_run.contains("the site stays paused"), "{dry_run}");
+    daemon.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
+async fn needs_postgres_an_outage_activates_no_edit_and_loses_no_login() {
+    testbed::real::require(&[testbed::real::Part::Postgres]);
+    let dir = testbed::test_dir();
+    let dir = dir.path();
+    let server = Postgres::start();
+    let database = format!("{}/postgres", server.url());
+    copy_pack(&dir.join("pack"));
+    let config = Config { rules: Some(dir.join("pack")), ..config_on(dir, &database, dir, "") };
+    let daemon = start(dir, config).await;
+    let url = daemon.url();
+    let history = try_command(dir, &url, "", "rules history").await.unwrap();
+
+    change_pack(&dir.join("pack"));
+    fs::write(dir.join("site.yaml"), "hosts: [half of an edit").unwrap();
+    let set_read_only = |value: &str| {
+        server.sql("postgres", &format!("ALTER SYSTEM SET default_transaction_read_only = {value}"));
+        server.sql("postgres", "SELECT pg_reload_conf()");
+    };
+    set_read_only("on");
+    let refusal = refused(Config { new_site: false, ..config_on(&dir.join("b"), &database, dir, "") }).await;
+    assert!(refusal.contains("the server is a replica or read-only"), "{refusal}");
+    comes_back(&daemon, || {
+        fs::remove_file(dir.join("bmc-logins.json")).unwrap();
+        set_read_only("off");
+    })
+    .await;
+
+    assert_eq!(try_command(dir, &url, "", "rules history").await.unwrap(), history);
+    assert!(fs::read_to_string(dir.join("bmc-logins.json")).unwrap().contains(SITE_FILE_PASSWORD));
+    let refusal = try_command(dir, &url, "", "resume --dry-run").await.unwrap_err();
+    assert!(refusal.contains("the site is not paused"), "{refusal}");
     daemon.stop().await;
 }

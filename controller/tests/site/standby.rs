@@ -169,7 +169,7 @@ async fn needs_postgres_a_standby_replaces_a_killed_controller() {
 async fn needs_postgres_a_paused_leader_does_nothing_when_it_wakes() {
     let database = Database::postgres().await;
     let dir = testbed::test_dir();
-    let (mut paused, standby) = both(dir.path(), &database).await;
+    let (paused, mut standby) = both(dir.path(), &database).await;
     let mut client = ForgeClient::new(paused.channel().await);
     wants(&mut client, 1).await.unwrap();
     paused.process.signal("STOP").unwrap();
@@ -178,9 +178,14 @@ async fn needs_postgres_a_paused_leader_does_nothing_when_it_wakes() {
     tokio::time::sleep(std::time::Duration::from_millis(200)).await;
     paused.process.signal("CONT").unwrap();
     assert_eq!(asked.await.unwrap().unwrap_err().code(), Code::Unavailable, "it answers from its memory");
-    eventually("the former leader to end", async || !paused.process.is_running()).await;
-    assert!(paused.process.log().contains("another works on the database now"), "{}", paused.process.tail(5));
     standby.wants().await.unwrap();
+
+    // It is a standby now, and so reads what has been added to its site file while the other one was active.
+    eventually("the former leader to wait", async || paused.probes().await == [200, 503]).await;
+    fs::write(dir.path().join("a/site.yaml"), site_text(2)).unwrap();
+    standby.process.kill();
+    paused.serves().await;
+    wants(&mut ForgeClient::new(paused.channel().await), 2).await.unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -86,6 +86,7 @@ pub use running_canary::{CanaryHost, CanaryProgress};
 pub use settings_preview::{SettingsPreview, failing_settings};
 pub use shipped::{ShippedPack, extension_of, missing_corrections};
 pub use split::site_directory_of;
+pub(crate) use start::PackDirectory;
 pub use start::{RulePackError, prove_for_start};
 pub use test_run::TestRun;
 pub(crate) use touched::POLL_TIMEOUT;

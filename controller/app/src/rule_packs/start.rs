@@ -68,6 +68,15 @@ pub enum RulePackError {
     Store(#[from] StoreError),
 }
 
+/// What a start does with the configured directory of rules.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum PackDirectory {
+    /// Its pack is submitted if it is new.
+    Offered,
+    /// Nobody has asked for this start, so an edit may be half done. It waits for the next reload.
+    Ignored,
+}
+
 impl RulePacks {
     /// Starts with the last active pack, because an operator may have activated it. If the directory's pack was never
     /// active or tried, it is submitted next, as on a reload. A new site uses the directory's pack, or without a
@@ -76,7 +85,7 @@ impl RulePacks {
     /// # Errors
     /// If there is no usable pack, or the last active one cannot be used and should not be replaced.
     pub async fn open(store: Store, dirty: DirtyHosts, settings: RuleSettings) -> Result<Self, RulePackError> {
-        Self::open_exempting(store, dirty, settings, Vec::new()).await
+        Self::open_exempting(store, dirty, settings, Vec::new(), PackDirectory::Offered).await
     }
 
     /// Is like [`Self::open`], for a site whose settings allow `exempt_rules` to interrupt tenants.
@@ -85,6 +94,7 @@ impl RulePacks {
         dirty: DirtyHosts,
         settings: RuleSettings,
         exempt_rules: Vec<String>,
+        directory: PackDirectory,
     ) -> Result<Self, RulePackError> {
         let mut settings = RuleSettings { options: with_actions(settings.options), ..settings };
         let mut tx = store.read().await?;
@@ -130,6 +140,7 @@ impl RulePacks {
         let fresh = match &settings.dir {
             // Those files are loaded already, and are no new offer.
             Some(_) if is_dir_active => Ok(None),
+            Some(_) if directory == PackDirectory::Ignored && last.is_some() => Ok(None),
             Some(dir) => compiled_dir(dir, &settings.options).map(Some),
             None => Ok(None),
         };

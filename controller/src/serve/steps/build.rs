@@ -26,8 +26,9 @@ use crate::{
     },
     metrics::{BootMetrics, Calls, Capacity, Sources},
     serve::{
-        boot_service::BootServer, development::Development, error::ServeError, first_release, inputs, management_dhcp,
-        missing_services, open_site::OpenSite, sockets::local, web_page::WebPage,
+        boot_service::BootServer, development::Development, error::ServeError, first_release, inputs,
+        loaded_files::LoadedFiles, management_dhcp, missing_services, open_site::OpenSite, sockets::local,
+        web_page::WebPage,
     },
 };
 
@@ -36,6 +37,7 @@ pub(in crate::serve) struct Built {
     pub(super) process: Process,
     pub(super) site: Site,
     pub(super) lock: LeaderLock,
+    pub(super) files: LoadedFiles,
     pub(super) workers: Workers,
     pub(super) listener: TcpListener,
     pub(super) api: Api,
@@ -69,7 +71,7 @@ pub(super) struct Api {
 /// Makes the parts, and binds the sockets of the boot service and the web page.
 pub(in crate::serve) async fn build(opened: Opened, development: Option<&Development>) -> Result<Built, ServeError> {
     let Opened { mut process, site, listener, gatekeeper, issuer } = opened;
-    let OpenSite { site, lock, firmware } = site;
+    let OpenSite { site, lock, files } = site;
     if site.store().read().await?.is_from_first_release().await?
         && let Some(warning) = first_release::keep_defaults(&mut process.config)
     {
@@ -87,7 +89,7 @@ pub(in crate::serve) async fn build(opened: Opened, development: Option<&Develop
 
     let gatekeeper = gatekeeper.guarding(site.operations());
     let page = WebPage::listen(config, &gatekeeper).await?;
-    let workers = workers(config, &site, firmware, development).await?;
+    let workers = workers(config, &site, Arc::clone(&files.firmware), development).await?;
     let parts = DaemonParts {
         bmc_query: workers.reconciler.bmc_query(),
         explorer: workers.explorer.clone(),
@@ -103,7 +105,7 @@ pub(in crate::serve) async fn build(opened: Opened, development: Option<&Develop
     let operator = SiteService::for_daemon(&site, parts);
     let forge = ForgeService::for_daemon(&site, issuer, workers.notifier.clone(), config.nico_agent.clone());
     let api = Api { address, calls: Calls::default(), gatekeeper, forge, operator };
-    Ok(Built { process, site, lock, workers, listener, api, page, boot, boot_metrics: BootMetrics::default() })
+    Ok(Built { process, site, lock, files, workers, listener, api, page, boot, boot_metrics: BootMetrics::default() })
 }
 
 impl Built {

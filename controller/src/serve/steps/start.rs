@@ -8,7 +8,7 @@ use std::{
 };
 
 use app::{
-    DecisionLog, Reconciler,
+    DecisionLog, Reconciler, Site,
     consoles::Consoles,
     drivers::{BoardEntry, Runner, SiteDrivers},
 };
@@ -16,7 +16,7 @@ use atomic_write_file::AtomicWriteFile;
 use bmc::Redfish;
 use fleet::Timing;
 use futures_util::future::BoxFuture;
-use store::{LeaderLease, LeaderLock, Store};
+use store::{LeaderLease, LeaderLock};
 use tokio::net::TcpListener;
 use tonic::service::Routes;
 use tonic_reflection::server::v1::{ServerReflection, ServerReflectionServer};
@@ -25,7 +25,8 @@ use tracing::info;
 
 use super::{
     build::{Api, Built},
-    open::{MAX_NAME_MESSAGE_BYTES, Process, notify_ready},
+    open::{Process, notify_ready},
+    prepare::MAX_NAME_MESSAGE_BYTES,
 };
 use crate::{
     access::Order,
@@ -37,9 +38,11 @@ use crate::{
         development::{Addresses, Development},
         drivers::of_daemon,
         error::ServeError,
-        health, metrics_page,
+        health,
+        loaded_files::LoadedFiles,
+        metrics_page,
         only_leader::OnlyLeader,
-        stop::Stop,
+        stop::{Stop, StopGuard},
     },
     ui::PageSources,
 };
@@ -53,9 +56,11 @@ pub(in crate::serve) struct Started {
     /// The reconciler's line in the list of drivers.
     pub(super) reconciler_entry: BoardEntry,
     pub(super) stop: Stop,
+    pub(super) stop_guard: StopGuard,
     pub(super) timing: Timing,
-    pub(super) store: Store,
+    pub(super) site: Site,
     pub(super) lock: LeaderLock,
+    pub(super) files: LoadedFiles,
     pub(super) decisions: Option<Arc<DecisionLog>>,
     pub(super) consoles: Consoles,
     pub(super) redfish: Redfish,
@@ -64,15 +69,27 @@ pub(in crate::serve) struct Started {
 /// Starts the daemon, and announces it in the address file, to systemd, and to a development site.
 pub(in crate::serve) async fn start(built: Built, development: Option<Development>) -> Result<Started, ServeError> {
     built.process.metrics_sources.get_or_init(|| built.metrics_sources());
-    let Built { process, site, lock, workers, listener, api, page, boot, boot_metrics } = built;
-    let Process { config, tls, health, health_routes, stop, mut runner, lanes, metrics_sources, key_reader } = process;
+    let Built { process, site, lock, files, workers, listener, api, page, boot, boot_metrics } = built;
+    let Process {
+        config,
+        tls,
+        health,
+        health_routes,
+        stop,
+        stop_guard,
+        mut runner,
+        lanes,
+        metrics_socket,
+        metrics_sources,
+        key_reader,
+    } = process;
     let store = site.store().clone();
 
     // A standby serves metrics already. Others bind only now: the controller that they waited for may have had the address.
     let metrics = if config.standby {
         None
     } else {
-        metrics_page::start(&mut runner, &config, &metrics_sources, &lanes, tls.clone()).await?
+        metrics_page::start(&mut runner, &config, &metrics_socket, &metrics_sources, &lanes, tls.clone())?
     };
     let addresses = Addresses { grpc: api.address, page: page.as_ref().map(|page| page.entrance.address), metrics };
     let order = Order(Arc::clone(&lanes));
@@ -119,9 +136,11 @@ pub(in crate::serve) async fn start(built: Built, development: Option<Developmen
         reconciler: workers.reconciler,
         reconciler_entry,
         stop,
+        stop_guard,
         timing: config.timing,
-        store,
+        site,
         lock,
+        files,
         decisions: workers.decisions,
         consoles: workers.consoles,
         redfish: workers.redfish,

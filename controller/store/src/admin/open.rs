@@ -9,9 +9,12 @@ use sqlx::{AnyConnection, AnyPool, Connection as _};
 
 use super::migrations::migrate;
 use crate::{
-    error::{Result, StoreError},
+    error::{Result, StoreError, failed},
     logins::{Credentials, LoginFence},
-    sql::{DatabaseFile, is_file_reusable, keep_private, postgres_pool, set_up_sqlite, sqlite_pool},
+    sql::{
+        DatabaseFile, check_writable, is_file_reusable, keep_private, postgres_pool, primary_pool, set_up_sqlite,
+        sqlite_pool,
+    },
     writer::{Backend, LeaderLease, Store, Writing, file_of, text, without_password},
 };
 
@@ -92,11 +95,12 @@ impl Store {
     }
 
     async fn postgres(url: &str) -> std::result::Result<Self, String> {
-        let probe = AnyConnection::connect(url).await.map_err(text)?;
+        let mut probe = AnyConnection::connect(url).await.map_err(text)?;
+        check_writable(&mut probe).await.map_err(failed("connecting")).map_err(text)?;
         probe.close().await.map_err(text)?;
-        let writers = postgres_pool(2).connect(url).await.map_err(text)?;
+        let writers = primary_pool(2).connect(url).await.map_err(text)?;
         let new = migrate(&writers).await?;
-        let readers = postgres_pool(5).connect(url).await.map_err(text)?;
+        let readers = primary_pool(5).connect(url).await.map_err(text)?;
         Ok(Self::of([writers, readers], Backend::Postgres, &without_password(url), new, None))
     }
 

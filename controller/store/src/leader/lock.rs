@@ -1,4 +1,7 @@
 //! The leader lock: only one controller works on a database at a time.
+//!
+//! A lost lock never comes back. The database may be another one by then, such as a replica that was behind, so the
+//! controller opens it anew, and takes every precaution of a start.
 
 use std::{
     fs::{File, TryLockError},
@@ -10,7 +13,7 @@ use fleet::config::without_passwords;
 use sqlx::any::AnyConnectOptions;
 use tokio::task::JoinSet;
 
-use super::follower::Follower;
+use super::{contender::Contender, follower::Follower};
 use crate::{
     error::{Result, StoreError},
     logins::LoginFence,
@@ -39,8 +42,8 @@ enum LockHandle {
         watch: JoinSet<StoreError>,
         since: Instant,
     },
-    /// This session had it, and may still have it although it no longer responds.
-    Lost(SessionId),
+    /// The session that had it is dropped.
+    Lost,
 }
 
 /// How long to wait for another controller to end.
@@ -61,8 +64,6 @@ const STANDBY_INTERVAL: Duration = Duration::from_millis(500);
 /// Interval of checks whether the session still has the lock, and the time limit of each.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 const CHECK_TIMEOUT: Duration = Duration::from_secs(3);
-/// Number of checks in a row that have to show another session as the holder before it counts as another controller.
-const CHECKS: u32 = 3;
 /// After this time, a controller that lost the lock has noticed it and stopped.
 const FENCING_DELAY: Duration = Duration::from_secs(5);
 
@@ -86,18 +87,29 @@ impl Store {
     /// # Errors
     /// If the server cannot be reached, and [`StoreError::Taken`] if another controller does not end soon.
     pub async fn claim_lead(url: &str, login_file: Option<PathBuf>, patience: WaitPolicy) -> Result<LeadClaim> {
+        Contender::default().claim_lead(url, login_file, patience).await
+    }
+}
+
+impl Contender {
+    /// Works like [`Store::claim_lead`] for a controller that may have led before.
+    ///
+    /// # Errors
+    /// Fails as that does.
+    pub async fn claim_lead(&self, url: &str, login_file: Option<PathBuf>, patience: WaitPolicy) -> Result<LeadClaim> {
         sqlx::any::install_default_drivers();
         let lead = LeaderLease::default();
         // A server's lock comes first, because opening migrates the tables that another controller still uses.
-        let (follows, mut follower) = (patience == WaitPolicy::Standby, None);
+        let follows = patience == WaitPolicy::Standby;
+        let mut follower = None;
         let session = match server_of(url)? {
             Some(server) => tokio::select! {
-                held = wait_for_session(&server, url, patience, &lead) => Some(held?),
+                held = wait_for_session(&server, url, patience, self, &lead) => Some(held?),
                 never = Follower::follow(&mut follower, url, login_file.as_ref()), if follows => match never {},
             },
             None => None,
         };
-        Ok(LeadClaim { url: url.to_owned(), login_file, lead, session, follower })
+        Ok(LeadClaim { url: url.to_owned(), login_file, contender: self.clone(), lead, session, follower })
     }
 }
 
@@ -105,6 +117,7 @@ impl Store {
 pub struct LeadClaim {
     url: String,
     login_file: Option<PathBuf>,
+    contender: Contender,
     lead: LeaderLease,
     session: Option<LockHandle>,
     follower: Option<Follower>,
@@ -116,7 +129,11 @@ impl LeadClaim {
     /// # Errors
     /// As for [`Store::open_to_lead`].
     pub async fn open(self, lost_logins: bool) -> Result<(Store, LeaderLock)> {
-        let Self { url, login_file, lead, session, follower } = self;
+        let Self { url, login_file, contender, lead, session, follower } = self;
+        // The file may have been lost during the wait. Its fence refuses this if another controller has taken it over.
+        if let Some(Err(fault)) = contender.former_logins().map(|logins| logins.repair()) {
+            tracing::info!(%fault, "the login file is not rewritten from the logins of the last term");
+        }
         // Before the migration, and before a former leader is shut out that may have the passwords in memory.
         if !lost_logins {
             Store::check_logins_before_opening(&url, login_file.as_deref()).await?;
@@ -128,7 +145,7 @@ impl LeadClaim {
             (Some(held), _) => {
                 if let LockHandle::Session { id, .. } = &held {
                     fence = login_file.as_deref().map(|file| mark_login_file(file, &store)).transpose()?;
-                    store.begin_term(id).await?;
+                    store.begin_term(id, &contender).await?;
                 }
                 held
             }
@@ -136,7 +153,12 @@ impl LeadClaim {
             (None, None) => LockHandle::InMemory,
         };
         // Only now: until then, the former leader could change them.
-        let store = store.with_logins(login_file, fence)?;
+        let mut store = store.with_logins(login_file, fence)?;
+        if store.credentials.path().is_none()
+            && let Some(logins) = contender.former_logins()
+        {
+            store.credentials = logins;
+        }
         let noted = store.check_logins(lost_logins).await?;
         store.take_logins_out().await?;
         if let Some(follower) = follower {
@@ -157,8 +179,9 @@ impl Store {
     pub(crate) async fn open_to_restore(url: &str) -> Result<(Self, LeaderLock)> {
         sqlx::any::install_default_drivers();
         let lead = LeaderLease::default();
+        let contender = Contender::default();
         let session = match server_of(url)? {
-            Some(server) => Some(wait_for_session(&server, url, WaitPolicy::UntilStopped, &lead).await?),
+            Some(server) => Some(wait_for_session(&server, url, WaitPolicy::UntilStopped, &contender, &lead).await?),
             None => None,
         };
         let mut store = Self::open_without_logins(url).await?;
@@ -169,7 +192,7 @@ impl Store {
             (None, None) => LockHandle::InMemory,
         };
         if let LockHandle::Session { id, .. } = &held {
-            store.begin_term(id).await?;
+            store.begin_term(id, &contender).await?;
         }
         Ok((store, LeaderLock { held, lead }))
     }
@@ -202,12 +225,14 @@ async fn wait_for_session(
     server: &AnyConnectOptions,
     url: &str,
     patience: WaitPolicy,
+    contender: &Contender,
     lead: &LeaderLease,
 ) -> Result<LockHandle> {
-    let (started, mut said) = (Instant::now(), String::new());
+    let started = Instant::now();
+    let mut said = String::new();
     loop {
         let checked = Instant::now();
-        match (Session::take(server).await, patience) {
+        match (try_to_lock(server, contender).await, patience) {
             (Ok(Attempt::Held(session)), _) => return Ok(LockHandle::watching(session, checked, lead)),
             (Ok(Attempt::HeldBy(_)), WaitPolicy::Standby) => said.clear(),
             (Ok(Attempt::HeldBy(_)), WaitPolicy::UntilStopped) => {
@@ -218,7 +243,7 @@ async fn wait_for_session(
             (Err(fault), WaitPolicy::Standby) if fault.retryable() => {
                 let fault = fault.to_string();
                 if fault != said {
-                    tracing::warn!(fault, "this standby waits for the database");
+                    tracing::warn!(fault, "this controller waits for the database");
                     said = fault;
                 }
             }
@@ -232,6 +257,19 @@ async fn wait_for_session(
         })
         .await;
     }
+}
+
+/// Tries once to take the lock. The database does not always notice that a connection has ended, so this ends a former
+/// session of the same controller that still has it.
+async fn try_to_lock(server: &AnyConnectOptions, contender: &Contender) -> Result<Attempt> {
+    let attempt = Session::take(server, contender.session_name()).await?;
+    if let Attempt::HeldBy(Some(holder)) = &attempt
+        && contender.owns(holder.name())
+    {
+        tracing::warn!(%holder, "this controller's former session still has the lock and is terminated");
+        holder.end(server).await?;
+    }
+    Ok(attempt)
 }
 
 impl LockHandle {
@@ -253,60 +291,18 @@ impl LeaderLock {
     /// Waits until the lock may be lost, and returns why: its session has ended, e.g. because the database restarted,
     /// or does not respond. That session is dropped. Never returns for locks that only end with the process.
     pub async fn lost(&mut self) -> StoreError {
-        let LockHandle::Session { id, watch, .. } = &mut self.held else { return std::future::pending().await };
+        let LockHandle::Session { watch, .. } = &mut self.held else { return std::future::pending().await };
         let fault = match watch.join_next().await {
             Some(Ok(fault)) => fault,
             ended => lock_fault(&format!("the task that checks it has ended: {ended:?}")),
         };
         self.lead.end();
-        self.held = LockHandle::Lost(id.clone());
+        self.held = LockHandle::Lost;
         fault
     }
 
-    /// Acquires the lost lock again, once the database responds and has ended the former session. False if another
-    /// controller has it, or has had it meanwhile.
-    pub async fn reacquired(&mut self, store: &Store) -> bool {
-        let (LockHandle::Lost(former), Some(server)) = (&self.held, store.server()) else { return true };
-        self.lead.invalidate();
-        let mut seen = 0;
-        loop {
-            let checked = Instant::now();
-            let attempt = match Session::take(&server).await {
-                // The database does not always notice that a connection has ended.
-                Ok(Attempt::HeldBy(Some(holder))) if holder == *former => {
-                    tracing::warn!(%holder, "this controller's former session still has the lock and is terminated");
-                    former.end(&server).await.map(|()| None)
-                }
-                Ok(Attempt::Held(session)) => {
-                    let id = session.id().clone();
-                    let held = LockHandle::watching(session, checked, &self.lead);
-                    match store.resume_term(&id).await {
-                        Ok(false) => {
-                            tracing::warn!("another controller has led meanwhile: this one has to start again");
-                            return false;
-                        }
-                        Ok(true) => {
-                            self.held = held;
-                            return true;
-                        }
-                        Err(fault) => Err(fault),
-                    }
-                }
-                attempt => attempt.map(Some),
-            };
-            match attempt {
-                Ok(Some(Attempt::HeldBy(Some(holder)))) => {
-                    seen += 1;
-                    tracing::warn!(%holder, "another session has the lock on the database");
-                    if seen == CHECKS {
-                        return false;
-                    }
-                }
-                Ok(_) => seen = 0,
-                Err(fault) => tracing::debug!(%fault, "the database is still unavailable"),
-            }
-            tokio::time::sleep(CHECK_INTERVAL).await;
-        }
+    pub(crate) fn is_lost(&self) -> bool {
+        matches!(self.held, LockHandle::Lost)
     }
 
     /// How long a former holder of the lock may still be working. Nothing may be sent to BMCs before that.
@@ -314,7 +310,7 @@ impl LeaderLock {
     pub fn fencing_delay(&self) -> Duration {
         match self.held {
             LockHandle::Session { since, .. } => FENCING_DELAY.saturating_sub(since.elapsed()),
-            LockHandle::Lost(_) => FENCING_DELAY,
+            LockHandle::Lost => FENCING_DELAY,
             LockHandle::File { .. } | LockHandle::InMemory => Duration::ZERO,
         }
     }
@@ -347,7 +343,7 @@ async fn until_lost(session: &mut Session, lead: &LeaderLease) -> StoreError {
         let checked = Instant::now();
         match tokio::time::timeout(CHECK_TIMEOUT, session.holds()).await {
             Ok(Ok(true)) => lead.extend(checked),
-            Ok(Ok(false)) => return lock_fault("the session no longer has it"),
+            Ok(Ok(false)) => return lock_fault("the session no longer has it, or the server has become read-only"),
             Ok(Err(error)) => return error,
             Err(_) => return lock_fault("there is no answer"),
         }

@@ -1,10 +1,12 @@
 //! One controller at a time works on a database: its lock, its term, and the standby that follows it.
 
+mod contender;
 mod follower;
 mod lock;
 mod login_generation;
 mod term;
 
+pub use contender::Contender;
 pub(crate) use lock::lock_file;
 pub use lock::{LeadClaim, LeaderLock, WaitPolicy};
 pub(crate) use login_generation::{Unreadable, generation_of, lost_since, noted_in};

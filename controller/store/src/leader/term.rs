@@ -3,9 +3,10 @@
 use futures_util::{FutureExt as _, TryFutureExt as _, future::BoxFuture};
 use sqlx::{Any, Transaction};
 
+use super::contender::Contender;
 use crate::{
     error::{Result, StoreError, carried, failed},
-    sql::{AnswerWatch, SessionId},
+    sql::{AnswerWatch, Row, SessionId},
     writer::{BEGIN_ON_SERVER, Store},
 };
 
@@ -48,27 +49,15 @@ impl Store {
         Ok(begun)
     }
 
-    /// Goes on with the term in a new session that has the lock. False if another controller has led meanwhile: the rules,
-    /// logins and settings of this process may be out of date then.
-    pub(crate) async fn resume_term(&self, session: &SessionId) -> Result<bool> {
-        let doing = "going on with the database";
-        let _permit = self.write_permit().await?;
-        let mut begun = self.begin_as_holder(session, doing).await?;
-        let is_own = self.has_term(&mut begun, doing).await?;
-        self.answer(doing, begun.rollback().boxed()).await?;
-        // A restored database lacks the last commits.
-        self.clear_cache();
-        self.in_use.forget();
-        self.lead.known().is_unverified = !is_own;
-        Ok(is_own)
-    }
-
     /// Begins the term of this controller, whose session has the lock: from now on, the database refuses the writes of
     /// all former ones. What they have written is read again.
-    pub(crate) async fn begin_term(&self, session: &SessionId) -> Result<()> {
+    pub(crate) async fn begin_term(&self, session: &SessionId, contender: &Contender) -> Result<()> {
         let doing = "taking over the database";
         let _permit = self.write_permit().await?;
         let mut begun = self.begin_as_holder(session, doing).await?;
+        let last = sqlx::query("SELECT value FROM site_notes WHERE name = $1").bind(TERM);
+        let last = self.answer(doing, last.fetch_optional(&mut *begun).boxed()).await?;
+        contender.follows(last.map(|row| Row(&row).text("value")).transpose()?.as_deref());
         let note = sqlx::query(
             "INSERT INTO site_notes (name, value) VALUES ($1, $2) ON CONFLICT (name) DO UPDATE SET value = excluded.value",
         )

@@ -4,6 +4,8 @@ use std::time::Duration;
 
 use sqlx::{AnyConnection, Connection as _, Executor as _, any::AnyPoolOptions};
 
+use crate::error::{StoreError, carried};
+
 /// Time limit for a connection, or for the lock of writers.
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -21,6 +23,26 @@ pub(crate) fn postgres_pool(connections: u32) -> AnyPoolOptions {
         .after_connect(|connection, _| Box::pin(set_up_postgres(connection)))
         .before_acquire(|connection, _| Box::pin(answers(connection)))
         .after_release(|connection, _| Box::pin(is_session_reusable(connection)))
+}
+
+/// Returns the pool of a leader, which takes no connection to a replica. A name can lead to two servers while it moves.
+pub(crate) fn primary_pool(connections: u32) -> AnyPoolOptions {
+    postgres_pool(connections).after_connect(|connection, _| {
+        Box::pin(async move {
+            check_writable(connection).await?;
+            set_up_postgres(connection).await
+        })
+    })
+}
+
+/// Refuses a replica, and a server or a user that is read-only by its settings.
+pub(crate) async fn check_writable(connection: &mut AnyConnection) -> Result<(), sqlx::Error> {
+    let writable = sqlx::query("SELECT 1 WHERE current_setting('transaction_read_only') = 'off'");
+    if writable.fetch_optional(connection).await?.is_some() {
+        return Ok(());
+    }
+    let fault = "the server is a replica or read-only: the database's URL has to lead to the primary".to_owned();
+    Err(carried(StoreError::Unavailable { doing: "connecting", fault }))
 }
 
 /// Whether an idle connection responds in time; otherwise it is replaced.

@@ -14,7 +14,9 @@ mod session;
 mod transaction;
 
 pub(crate) use batch::{BatchRow, BatchStatement};
-pub(crate) use connections::{TIMEOUT, is_file_reusable, postgres_pool, set_up_sqlite, sqlite_pool};
+pub(crate) use connections::{
+    TIMEOUT, check_writable, is_file_reusable, postgres_pool, primary_pool, set_up_sqlite, sqlite_pool,
+};
 pub use counted::DatabaseLoad;
 pub(crate) use file::{DatabaseFile, ENDINGS, keep_private, with_ending};
 pub use interference::{CommitFate, Interference};

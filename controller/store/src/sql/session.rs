@@ -5,7 +5,7 @@ use std::{fmt, time::Duration};
 
 use sqlx::{AnyConnection, Connection, any::AnyConnectOptions};
 
-use super::row::Row;
+use super::{connections::check_writable, row::Row};
 use crate::error::{Result, StoreError, failed};
 
 /// A connection whose session has the lock.
@@ -36,9 +36,9 @@ const TIMEOUT: Duration = Duration::from_secs(5);
 const TAKE: &str =
     "SELECT CAST(CASE WHEN pg_try_advisory_lock(7237117975334838631) THEN 1 ELSE 0 END AS BIGINT) AS held";
 
-/// Whether a connection's session has that lock.
+/// Whether a connection's session has that lock, and can still write.
 const STILL_HELD: &str = "SELECT COUNT(*) AS held FROM pg_locks WHERE locktype = 'advisory' AND granted \
-     AND pid = pg_backend_pid() AND objsubid = 1 \
+     AND pid = pg_backend_pid() AND objsubid = 1 AND current_setting('transaction_read_only') = 'off' \
      AND ((CAST(classid AS BIGINT) << 32) | CAST(objid AS BIGINT)) = 7237117975334838631";
 
 /// The session that has it in this database. Names of other roles' sessions are not visible.
@@ -65,11 +65,12 @@ const END: &str = "SELECT CAST(COUNT(pg_terminate_backend(pid)) AS BIGINT) AS en
 const LOCKING: &str = "locking the database for this controller";
 
 impl Session {
-    /// Tries to take the lock on a separate connection.
-    pub(crate) async fn take(server: &AnyConnectOptions) -> Result<Attempt> {
+    /// Tries to take the lock on a separate connection with this unique name.
+    pub(crate) async fn take(server: &AnyConnectOptions, name: String) -> Result<Attempt> {
         answered(LOCKING, async {
             let mut connection = AnyConnection::connect_with(server).await.map_err(failed(LOCKING))?;
-            let name = format!("site-controller {}", uuid::Uuid::new_v4().simple());
+            // A replica grants advisory locks too, but they keep nobody off the primary.
+            check_writable(&mut connection).await.map_err(failed(LOCKING))?;
             let row = sqlx::query(NAME).bind(&name).fetch_one(&mut connection).await.map_err(failed(LOCKING))?;
             let id = SessionId { process: Row(&row).int("process")?, name };
             let row = sqlx::query(TAKE).fetch_one(&mut connection).await.map_err(failed(LOCKING))?;

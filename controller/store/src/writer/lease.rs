@@ -14,12 +14,10 @@ const LEASE: Duration = Duration::from_secs(4);
 pub struct LeaderLease(Arc<Mutex<LeaseState>>);
 
 #[derive(Debug, Default)]
-pub(crate) struct LeaseState {
+struct LeaseState {
     right: Validity,
-    /// Name of this process's first session with the lock. The database has it, too, until another controller leads.
+    /// Name of the session with the lock. The database has it, too, until another controller leads.
     term: Option<Arc<str>>,
-    /// Whether the lock was lost, and another controller may have led since.
-    pub(crate) is_unverified: bool,
 }
 
 #[derive(Debug, Default, Clone, Copy)]
@@ -32,7 +30,7 @@ enum Validity {
 }
 
 impl LeaderLease {
-    pub(crate) fn known(&self) -> MutexGuard<'_, LeaseState> {
+    fn known(&self) -> MutexGuard<'_, LeaseState> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -40,9 +38,7 @@ impl LeaderLease {
     /// not.
     #[must_use]
     pub fn is_held(&self) -> bool {
-        let known = self.known();
-        match known.right {
-            _ if known.is_unverified => false,
+        match self.known().right {
             Validity::None => false,
             Validity::Until(end) => Instant::now() < end,
             Validity::Always => true,
@@ -60,11 +56,6 @@ impl LeaderLease {
 
     pub(crate) fn end(&self) {
         self.known().right = Validity::None;
-    }
-
-    /// The lock alone does not count until the term is resumed.
-    pub(crate) fn invalidate(&self) {
-        self.known().is_unverified = true;
     }
 
     pub(crate) fn term(&self) -> Option<Arc<str>> {

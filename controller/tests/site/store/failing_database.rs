@@ -333,7 +333,7 @@ async fn needs_postgres_a_write_that_did_not_get_the_writers_lock_stops_no_later
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs PostgreSQL"]
-async fn needs_postgres_a_controller_whose_lock_was_taken_ends() {
+async fn needs_postgres_a_controller_whose_lock_was_taken_leaves_it_alone() {
     let database = Database::postgres().await;
     let proxy = Proxy::start(&database).await;
     let dir = testbed::test_dir();
@@ -349,10 +349,9 @@ async fn needs_postgres_a_controller_whose_lock_was_taken_ends() {
     sqlx::query("SELECT CAST(pg_advisory_lock(7237117975334838631) AS TEXT)").execute(&mut direct).await.unwrap();
     let own = holders(&mut direct).await;
     sleep(Duration::from_secs(5)).await;
-    assert!(!daemon.task.is_finished(), "nobody has said yet that another one has the lock");
     proxy.flow.send(Flow::Reconnected).unwrap();
-    let ended = timeout(Duration::from_secs(60), daemon.task).await.expect("it goes on");
-    let why = ended.unwrap().unwrap_err().to_string();
-    assert!(why.starts_with("this controller has stopped, because another works on the database now"), "{why}");
+    sleep(Duration::from_secs(6)).await;
+    assert_eq!(report(&daemon.address).await.unwrap_err().code(), Code::Unavailable);
     assert_eq!(holders(&mut direct).await, own, "nobody else's session is ended");
+    daemon.stop().await;
 }

@@ -78,23 +78,31 @@ async fn needs_postgres_a_former_leader_commits_nothing() {
     next.write().await.unwrap().commit().await.unwrap();
 }
 
-/// Its rules and logins would be those from before the other one.
+/// What it has loaded may be from before the other one.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs PostgreSQL"]
-async fn needs_postgres_no_leader_resumes_after_another_one() {
+async fn needs_postgres_a_leader_knows_whether_another_has_led_since_its_last_term() {
     let database = Database::postgres().await;
-    let lead = async || Store::open_to_lead(&database.url, None, Patience::Standby).await.unwrap();
-    let (store, mut lock) = lead().await;
+    let contender = ::store::Contender::default();
+    let lead = async || {
+        let claim = contender.claim_lead(&database.url, None, Patience::Standby).await.unwrap();
+        claim.open(false).await.unwrap()
+    };
+    let (mut store, mut lock) = lead().await;
     let mut beside = sqlx::AnyConnection::connect(&database.url).await.unwrap();
-    for another_leads in [false, false, true] {
+    for another_leads in [false, true, false] {
         let end = "SELECT COUNT(pg_terminate_backend(pid)) FROM pg_stat_activity \
                    WHERE datname = current_database() AND application_name LIKE 'site-controller %'";
         sqlx::query(end).execute(&mut beside).await.unwrap();
         lock.lost().await;
+        contender.end_term(&store);
         if another_leads {
-            drop(lead().await);
+            drop(Store::open_to_lead(&database.url, None, Patience::Standby).await.unwrap());
         }
-        let goes_on = [lock.reacquired(&store).await, store.lead().is_held(), store.write().await.is_ok()];
-        assert_eq!(goes_on, [!another_leads; 3]);
+        let former = store;
+        (store, lock) = lead().await;
+        assert_eq!(contender.was_replaced(), another_leads);
+        assert!(store.lead().is_held() && store.write().await.is_ok());
+        assert!(!former.lead().is_held() && former.write().await.is_err(), "a term that has ended stays so");
     }
 }

@@ -69,6 +69,20 @@ impl Postgres {
         replica
     }
 
+    /// Stops this primary in good order, promotes its replica, and starts this server as a replica of that.
+    ///
+    /// # Panics
+    /// If one of them refuses, or does not come up.
+    pub fn switch_over_to(&mut self, replica: &Self) {
+        let follow =
+            format!("ALTER SYSTEM SET primary_conninfo = 'host=127.0.0.1 port={} user=postgres'", replica.port);
+        self.sql("postgres", &follow);
+        self.pause();
+        replica.sql("postgres", "SELECT pg_promote()");
+        std::fs::write(self.path().join("data/standby.signal"), "").expect("a file in the data directory");
+        self.resume();
+    }
+
     /// Has a program make the cluster, and starts its server.
     fn start_from(maker: &str, arguments: &[&str]) -> Self {
         let directory =
