@@ -204,7 +204,8 @@ pub(crate) async fn run(
             let waiting = create.wait();
             let is_shown_in_full = create.is_shown_in_full();
             let servers = create.send(&mut controller).await?;
-            let Some(server) = servers.first().filter(|_| is_shown_in_full) else {
+            let shown_in_full = if is_shown_in_full { servers.first() } else { None };
+            let Some(server) = shown_in_full else {
                 return answer_with(&waiting.until(&mut controller, servers, "ready").await?, format);
             };
             let instance = find(&mut controller, &server.id).await?;

@@ -96,7 +96,8 @@ impl Gatekeeper {
 
     /// The role of a request's client, with the token that gives it, unless the role does not permit the call.
     pub(super) fn admit<Q>(&self, request: &http::Request<Q>) -> Result<(Role, Option<Credentials>), Status> {
-        let (path, peer) = (request.uri().path(), request.extensions().get::<PeerInfo>());
+        let path = request.uri().path();
+        let peer = request.extensions().get::<PeerInfo>();
         if path.starts_with(HEALTH_SERVICE) {
             return Ok((Role::Anybody, None));
         }
@@ -123,7 +124,9 @@ impl Gatekeeper {
 
     /// The role that an API token or an OIDC token gives.
     fn redeem(&self, token: &str) -> Result<(Role, Credentials), Status> {
-        if let Some(oidc) = self.oidc.as_ref().filter(|_| Verifier::is_for(token)) {
+        if let Some(oidc) = &self.oidc
+            && Verifier::is_for(token)
+        {
             return oidc.verify(token).map(|sign_in| (sign_in.role.clone(), Credentials::SignIn(Arc::new(sign_in))));
         }
         self.use_token(&TokenSecret::sent(token).hash())
@@ -132,7 +135,8 @@ impl Gatekeeper {
 
     /// The token of a request, if one counts.
     fn token_of<'a, Q>(&self, request: &'a http::Request<Q>) -> Result<Option<&'a str>, Status> {
-        let (headers, peer) = (request.headers(), request.extensions().get::<PeerInfo>());
+        let headers = request.headers();
+        let peer = request.extensions().get::<PeerInfo>();
         if !headers.contains_key(http::header::AUTHORIZATION) {
             return Ok(None);
         }
@@ -150,7 +154,8 @@ impl Gatekeeper {
         let site = self.site.as_ref().and_then(|site| site.0.cached_now());
         let site = site.ok_or_else(|| Status::unavailable("the site is being read from its database"))?;
         let unknown = || Status::unauthenticated("the token is not valid: it is unknown, or was revoked");
-        let (token, now) = (site.api_tokens.get(hash).ok_or_else(unknown)?, Timestamp::now());
+        let token = site.api_tokens.get(hash).ok_or_else(unknown)?;
+        let now = Timestamp::now();
         if token.has_expired(now) {
             return Err(Status::unauthenticated(format!(
                 "the token `{}` expired at {}",

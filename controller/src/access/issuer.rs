@@ -122,17 +122,21 @@ struct Authority {
 
 impl Authority {
     fn read(files: &IssuerFiles, client_ca: &Path) -> Result<Self, IssuerFault> {
-        let (pem, key) = (read(&files.cert)?, read(&files.key)?);
+        let pem = read(&files.cert)?;
+        let key = read(&files.key)?;
         let key = KeyPair::from_pem(&key).map_err(file_error(&files.key))?;
         // Only the certificates are sent to machines, as the file may also contain the key.
         let chain = CertificateDer::pem_slice_iter(pem.as_bytes()).collect::<Result<Vec<_>, _>>();
         let chain = chain.map_err(file_error(&files.cert))?;
         let own = chain.first().ok_or_else(|| file_error(&files.cert)("it holds no certificate"))?;
         let signer = rcgen::Issuer::from_ca_cert_der(own, key).map_err(file_error(&files.cert))?;
-        let certificates = chain.iter().map(|one| Certificate::from_der(one)).collect::<Result<Vec<_>, _>>();
+        let certificates = chain.iter().map(|der| Certificate::from_der(der)).collect::<Result<Vec<_>, _>>();
         let certificates = certificates.map_err(file_error(&files.cert))?;
-        let end = certificates.iter().map(|one| one.tbs_certificate().validity().not_after.to_unix_duration()).min();
-        let pem = certificates.iter().map(|one| one.to_pem(LineEnding::LF)).collect::<Result<_, _>>();
+        let end = certificates
+            .iter()
+            .map(|certificate| certificate.tbs_certificate().validity().not_after.to_unix_duration())
+            .min();
+        let pem = certificates.iter().map(|certificate| certificate.to_pem(LineEnding::LF)).collect::<Result<_, _>>();
         let mut roots = RootCertStore::empty();
         for root in CertificateDer::pem_slice_iter(read(client_ca)?.as_bytes()) {
             roots.add(root.map_err(file_error(client_ca))?).map_err(file_error(client_ca))?;
@@ -180,7 +184,8 @@ impl Issuer {
         if files.valid_days == 0 {
             return Err(IssuerFault::NoTime);
         }
-        let (stamps, authority) = (stamps(files, client_ca), Arc::new(Authority::read(files, client_ca)?));
+        let stamps = stamps(files, client_ca);
+        let authority = Arc::new(Authority::read(files, client_ca)?);
         let issuer = Self {
             files: files.clone(),
             client_ca: client_ca.to_owned(),
@@ -256,7 +261,8 @@ impl Issuer {
         let read = Certificate::from_der(former).map_err(|fault| unreadable(&fault))?;
         let certificate = read.tbs_certificate();
         let validity = certificate.validity();
-        let (begin, end) = (validity.not_before.to_unix_duration(), validity.not_after.to_unix_duration());
+        let begin = validity.not_before.to_unix_duration();
+        let end = validity.not_after.to_unix_duration();
         if now.since_epoch() > end + DAY * u32::from(self.files.late_days) {
             return Err(RenewalRefusal::TooLate(self.files.late_days));
         }
@@ -317,7 +323,9 @@ impl Issuer {
     ) -> Result<String, RenewalRefusal> {
         let uri = self.clients.uri(machine).ok_or_else(|| RenewalRefusal::Signing("machines have no URI".into()))?;
         // The serial number is yet to be drawn, and this one is in no list.
-        let (uris, common_name, serial) = (vec![uri.clone()], machine.to_string(), "-".to_owned());
+        let uris = vec![uri.clone()];
+        let common_name = machine.to_string();
+        let serial = "-".to_owned();
         self.check_revocation(machine, &Names { uris, common_name, serial, ..Names::default() })?;
         if authority.end <= now.since_epoch() {
             return Err(RenewalRefusal::Signing("the certificate of the controller's [issuer] has expired".into()));

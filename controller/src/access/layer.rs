@@ -157,7 +157,8 @@ impl<S> Guarded<S> {
                 let token = credentials.as_ref().and_then(Credentials::token);
                 let is_host = matches!(&role, Role::Machine(id) if id.kind() != MachineKind::Dpu);
                 let needs_reason = self.gatekeeper.requires_reasons && !role.is_for_tenants() && role != Role::Viewer;
-                let author = author_of(&role, credentials.as_ref(), &request).map(|one| Author { needs_reason, ..one });
+                let author =
+                    author_of(&role, credentials.as_ref(), &request).map(|author| Author { needs_reason, ..author });
                 // Machines have only one stream, and make most calls.
                 if !matches!(role, Role::Machine(_)) || request.uri().path() == WATCH_CONFIG {
                     request.extensions_mut().insert(Admission(credentials.map(|own| (self.gatekeeper.clone(), own))));

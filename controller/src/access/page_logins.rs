@@ -66,7 +66,9 @@ impl PageLogins {
         let name = owner.owner();
         let own: Vec<_> =
             logins.iter().enumerate().filter(|(_, login)| login.owner.owner() == name).map(|(at, _)| at).collect();
-        if let Some(&oldest) = own.first().filter(|_| own.len() >= MAX_PER_OWNER) {
+        if own.len() >= MAX_PER_OWNER
+            && let Some(&oldest) = own.first()
+        {
             logins.remove(oldest);
         } else if logins.len() == MAX_LOGINS {
             logins.pop_front();

@@ -71,7 +71,8 @@ fn changed(path: &Path) -> Option<SystemTime> {
 
 /// An invalid line does not keep the others from applying.
 fn read(path: &Path) -> io::Result<List> {
-    let (changed, text) = (changed(path), read_document(path, MAX_BYTES)?);
+    let changed = changed(path);
+    let text = read_document(path, MAX_BYTES)?;
     let mut list = List { checked_at: Instant::now(), changed, refused: BTreeSet::new(), invalid: Vec::new() };
     for (line, number) in text.lines().zip(1..) {
         let line = line.split('#').next().unwrap_or_default().trim();
@@ -96,7 +97,8 @@ fn entry(line: &str) -> Option<String> {
         return (!line.contains(char::is_whitespace)).then(|| line.trim_start_matches("URI:").to_owned());
     }
     let (key, value) = line.split_once('=').or_else(|| line.split_once("Number:")).unwrap_or(("serial", line));
-    let (key, value) = (key.trim().to_ascii_uppercase(), value.trim());
+    let key = key.trim().to_ascii_uppercase();
+    let value = value.trim();
     match key.as_str() {
         "OU" | "CN" => (!value.is_empty() && !value.contains('=')).then(|| format!("{key}={value}")),
         "SERIAL" => {

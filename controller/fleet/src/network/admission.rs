@@ -1,4 +1,7 @@
 //! Parses the interfaces of a tenant's config, and checks them against the host and the VPCs.
+//!
+//! **Invariant.** An interface is admitted only in one of the given VPCs, and on a function that the host's DPUs have.
+//! Otherwise its instance would wait for a confirmation that no DPU can give.
 
 use std::{collections::BTreeSet, net::IpAddr};
 
@@ -122,8 +125,11 @@ pub fn requested_prefixes(config: &InstanceNetworkConfig) -> Vec<VpcPrefixId> {
 /// Addresses that a tenant's config names, without those that cannot be read.
 #[must_use]
 pub fn requested_addresses(config: &InstanceNetworkConfig) -> Vec<IpAddr> {
-    let ipv6 = config.interfaces.iter().filter_map(|one| one.ipv6_interface_config.as_ref()?.ip_address.as_deref());
-    let texts = config.interfaces.iter().filter_map(|one| one.ip_address.as_deref()).chain(ipv6);
+    let ipv6 = config
+        .interfaces
+        .iter()
+        .filter_map(|interface| interface.ipv6_interface_config.as_ref()?.ip_address.as_deref());
+    let texts = config.interfaces.iter().filter_map(|interface| interface.ip_address.as_deref()).chain(ipv6);
     texts.filter_map(|text| text.parse().ok()).map(|types::Address(address)| address).collect()
 }
 
@@ -340,11 +346,12 @@ fn without_ipv4(desired: &[(usize, DesiredInterface)], vpcs: &[Vpc], host: &Host
     let fault = |(place, interface): &(usize, DesiredInterface)| {
         let (_, prefix) = find(vpcs, interface.prefix)?;
         let dpu = host.dpus.iter().find(|dpu| dpu.position == interface.dpu_position)?;
-        (prefix.prefix.addr().is_ipv6() && !host.observations.get(&dpu.id)?.is_of_own_agent()?).then(|| {
-            InterfaceFault {
-                field: format!("config.network.interfaces[{place}].{}", interface.field),
-                fault: "has IPv6 only, and this host needs IPv4".to_owned(),
-            }
+        if prefix.prefix.addr().is_ipv4() || host.observations.get(&dpu.id)?.is_of_own_agent()? {
+            return None;
+        }
+        Some(InterfaceFault {
+            field: format!("config.network.interfaces[{place}].{}", interface.field),
+            fault: "has IPv6 only, and this host needs IPv4".to_owned(),
         })
     };
     desired.iter().filter_map(fault).collect()

@@ -3,6 +3,8 @@
 //!
 //! On the admin network, and on a DPU without an interface of the instance, no instance network is desired. If one is
 //! observed there, the DPU has not released it yet.
+//!
+//! **Invariant.** Only a report of exactly the desired version counts. A later number may be another database's.
 
 use std::{fmt, time::Duration};
 
@@ -23,7 +25,7 @@ pub struct NetworkVersions {
 impl NetworkVersions {
     /// The versions that a DPU should run.
     pub fn desired(record: &HostRecord, dpu: &Dpu) -> Self {
-        let tenants = record.instance.as_ref().filter(|_| !record.host.use_admin_network);
+        let tenants = if record.host.use_admin_network { None } else { record.instance.as_ref() };
         let instance = tenants.filter(|instance| instance.required_dpus().contains(&dpu.position));
         Self {
             host: Some(record.host.desired_network_version),
@@ -134,7 +136,7 @@ pub fn settles_for_tenant(record: &HostRecord, now: Timestamp) -> bool {
         let seen = record.observations.get(&dpu.id);
         let mut reports = record.health.get(&dpu.id).into_iter().flatten();
         seen.is_some_and(|seen| seen.observed_instance_version.is_some() && seen.network_error.is_none())
-            && reports.any(|one| one.report.alerts.iter().any(|alert| !alert.classifications.is_empty()))
+            && reports.any(|applied| applied.report.alerts.iter().any(|alert| !alert.classifications.is_empty()))
     };
     is_being_handed_over(record, now) && record.dpus.iter().any(settles)
 }

@@ -1,4 +1,7 @@
 //! A DPU's desired configuration, from stored rows and the site's settings. Pure.
+//!
+//! **Invariant.** A DPU gets its tenant's network or the admin network, never both. A primary DPU without an interface of
+//! the instance is closed while the tenant's system runs, which would otherwise be on the admin network.
 
 use std::net::IpAddr;
 
@@ -48,16 +51,18 @@ pub struct DesiredInput<'a> {
 #[must_use]
 pub fn desired_config(input: DesiredInput<'_>) -> forge::ManagedHostNetworkConfigResponse {
     let DesiredInput { site, host, dpu, .. } = input;
-    let tenant = input.instance.filter(|_| !host.use_admin_network).and_then(|instance| {
-        let mut interfaces = instance.interfaces.iter().filter(|one| one.dpu_position == dpu.position).peekable();
-        interfaces.peek().is_some().then(|| (instance, interfaces.collect::<Vec<_>>()))
-    });
+    let tenant = tenant_interfaces(&input);
     let runs_tenant = input
         .instance
         .is_some_and(|instance| !host.use_admin_network && SiteImage::of(instance, input.requests).is_none());
-    let closed = (runs_tenant && tenant.is_none() && dpu.primary())
-        .then(|| Some("the instance has no interface on the primary DPU".to_owned()));
-    let quarantine = host.quarantine.as_ref().map(|quarantine| quarantine.reason.clone()).or(closed);
+    let quarantine = match &host.quarantine {
+        Some(quarantine) => Some(quarantine.reason.clone()),
+        None if runs_tenant && tenant.is_none() && dpu.primary() => {
+            Some(Some("the instance has no interface on the primary DPU".to_owned()))
+        }
+        None => None,
+    };
+    let leaf_password = if site.safeguards.password_on_all_dpus == Some(true) { site.leaf_password() } else { None };
     let mut response = forge::ManagedHostNetworkConfigResponse {
         asn: site.asn,
         dhcp_servers: texts(&site.dhcp_servers),
@@ -97,10 +102,7 @@ pub fn desired_config(input: DesiredInput<'_>) -> forge::ManagedHostNetworkConfi
         vpc_peer_vnis_authoritative: true,
         walls: Some(site.wire_walls()),
         safeguards: site.safeguards.on_the_wire(),
-        bgp_leaf_session_password: site
-            .leaf_password()
-            .filter(|_| site.safeguards.password_on_all_dpus == Some(true))
-            .map(str::to_owned),
+        bgp_leaf_session_password: leaf_password.map(str::to_owned),
         ..Default::default()
     };
     let mut virtualization = site.virtualization;
@@ -110,7 +112,7 @@ pub fn desired_config(input: DesiredInput<'_>) -> forge::ManagedHostNetworkConfi
         response.vni_device = "vxlan48".to_owned();
         response.tenant_interfaces =
             interfaces.iter().filter_map(|interface| tenant_interface(&input, instance, interface)).collect();
-        let groups = response.tenant_interfaces.iter().filter_map(|one| one.network_security_group.as_ref());
+        let groups = response.tenant_interfaces.iter().filter_map(|port| port.network_security_group.as_ref());
         response.stateful_acls_enabled = groups.into_iter().any(|group| group.stateful_egress);
         response.instance_network_config_version = instance.desired_instance_version.to_string();
         response.instance_id = Some(instance.id.into());
@@ -174,7 +176,7 @@ fn add_routing(response: &mut forge::ManagedHostNetworkConfigResponse, routed: &
 fn admin_interface(input: &DesiredInput<'_>) -> forge::FlatInterfaceConfig {
     let DesiredInput { site, admin_address, .. } = input;
     let admin = &site.admin;
-    let routed = site.routed.as_ref().filter(|_| site.virtualization == Virtualization::Fnn);
+    let routed = if site.virtualization == Virtualization::Fnn { site.routed.as_ref() } else { None };
     let own = IpNet::from(*admin_address).to_string();
     forge::FlatInterfaceConfig {
         function_type: forge::InterfaceFunctionType::Physical as i32,
@@ -211,7 +213,7 @@ fn tenant_interface(
     };
     let sides = host_sides(vpc, interface);
     let ipv4 = sides.iter().find(|side| side.address.is_ipv4());
-    let routed = input.site.routed.as_ref().filter(|_| vpc.virtualization == Virtualization::Fnn);
+    let routed = if vpc.virtualization == Virtualization::Fnn { input.site.routed.as_ref() } else { None };
     let ipv6 = sides.iter().find(|side| side.address.is_ipv6()).map(|side| forge::FlatInterfaceIpv6Config {
         ip: side.address.to_string(),
         interface_prefix: side.gateway.to_string(),
@@ -261,7 +263,7 @@ fn tenant_interface(
 #[must_use]
 pub fn tenant_fqdn(site: &SiteNetwork, instance: &Instance, interface: &InstanceInterface) -> String {
     let hostname = instance.config.tenant.as_ref().and_then(|tenant| tenant.hostname.as_deref());
-    let physical = instance.interfaces.iter().find(|one| one.function == PortFunction::Physical);
+    let physical = instance.interfaces.iter().find(|interface| interface.function == PortFunction::Physical);
     let first = physical.or(instance.interfaces.first()) == Some(interface);
     match hostname.filter(|name| first && !name.is_empty()) {
         Some(name) => format!("{name}.{}", site.domain),
@@ -312,4 +314,14 @@ fn with_length(address: IpAddr, prefix: IpNet) -> String {
 
 fn texts<T: ToString>(values: &[T]) -> Vec<String> {
     values.iter().map(ToString::to_string).collect()
+}
+
+/// Returns the instance with its interfaces on the DPU, if the DPU is to serve any now.
+fn tenant_interfaces<'a>(input: &DesiredInput<'a>) -> Option<(&'a Instance, Vec<&'a InstanceInterface>)> {
+    if input.host.use_admin_network {
+        return None;
+    }
+    let instance = input.instance?;
+    let on_dpu = Vec::from_iter(instance.interfaces.iter().filter(|port| port.dpu_position == input.dpu.position));
+    if on_dpu.is_empty() { None } else { Some((instance, on_dpu)) }
 }

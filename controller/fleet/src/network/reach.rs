@@ -89,7 +89,9 @@ fn walls(site: &SiteNetwork, own: Option<&Vpc>, peers: &[&Vpc], packet: &Packet)
         closed("all ports of the metadata service's address but its own".to_owned())
     } else if let Some((prefix, what)) = site.infrastructure().find(|(prefix, _)| prefix.contains(&to)) {
         closed(format!("{what}, {prefix}"))
-    } else if let Some(prefix) = within(&site.deny_prefixes).filter(|_| !is_own || is_routed) {
+    } else if let Some(prefix) = within(&site.deny_prefixes)
+        && (!is_own || is_routed)
+    {
         closed(format!("{prefix}, of `deny_prefixes`"))
     } else if is_own {
         permit(Layer::Walls, format!("it stays within VPC `{vpc}`"))
@@ -245,7 +247,10 @@ impl<'a> HostPort<'a> {
     }
 
     fn cut_off(&self) -> Option<Verdict> {
-        let host = Some(&self.record.host).filter(|_| !self.is_assumed_up)?;
+        if self.is_assumed_up {
+            return None;
+        }
+        let host = &self.record.host;
         let why = match &host.quarantine {
             Some(_) => "the site has quarantined host",
             None if host.use_admin_network => "the site has not connected its tenant's network to host",
@@ -275,9 +280,11 @@ impl<'a> HostPort<'a> {
         let public = self.site.intercept.iter().flat_map(|intercept| intercept.public_prefixes.iter().copied());
         let mut allowed = anycast.into_iter().chain(public).chain(traffic::unrouted_sources());
         let is_own = has(self.vpc, packet.source) || allowed.any(|prefix| prefix.contains(&packet.source));
-        let reason =
-            || format!("VPC `{}` checks source addresses, and {} is not its own", self.vpc.name, packet.source);
-        (self.vpc.source_check && !is_own).then(|| deny(Layer::Walls, reason()))
+        if is_own || !self.vpc.source_check {
+            return None;
+        }
+        let reason = format!("VPC `{}` checks source addresses, and {} is not its own", self.vpc.name, packet.source);
+        Some(deny(Layer::Walls, reason))
     }
 
     fn walls(&self, packet: &Packet) -> Verdict {
@@ -301,9 +308,12 @@ impl<'a> HostPort<'a> {
             let PortGroup { group, for_site_image, .. } = self.group.as_ref()?;
             let whose = format!("security group `{}` of tenant `{}`", group.name, group.tenant);
             let is_tracked = packet.protocol.has_ports() || packet.protocol == Protocol::icmp(packet.source.is_ipv6());
-            let otherwise = || match is_reply && group.stateful_egress && is_tracked {
-                true => permit(Layer::Group, format!("{whose} is stateful")),
-                false => deny(Layer::Group, format!("no rule of {whose} permits it {side} {host}")),
+            let otherwise = || {
+                if is_reply && group.stateful_egress && is_tracked {
+                    permit(Layer::Group, format!("{whose} is stateful"))
+                } else {
+                    deny(Layer::Group, format!("no rule of {whose} permits it {side} {host}"))
+                }
             };
             let ruled = by(for_site_image, Layer::Walls, "the site's services, for the discovery image,");
             Some(ruled.or_else(|| by(&group.rules, Layer::Group, &whose)).unwrap_or_else(otherwise))
@@ -337,7 +347,8 @@ impl<'a> HostPort<'a> {
             other => matches!(other, Protocol::ICMP | Protocol::ICMP6),
         };
         let reason = format!("{} is the DPU, which takes only DHCP, BGP and ICMP from its host", packet.destination);
-        let forged = || self.forged(packet).filter(|_| packet.protocol != Protocol::UDP);
+        // A host asks for DHCP before it has an address.
+        let forged = || if packet.protocol == Protocol::UDP { None } else { self.forged(packet) };
         Some(self.cut_off().or_else(forged).unwrap_or(Verdict { permitted, layer: Layer::Walls, reason }))
     }
 
@@ -366,14 +377,13 @@ impl HostPort<'_> {
     /// What replies from an address outside all VPCs need of the fabric, unless the underlay has a route to the host.
     #[must_use]
     pub fn replies_need(&self, from: IpAddr) -> Option<String> {
-        let profile = self.site.profile_of(self.vpc).filter(|_| !metadata_service().destination.contains(&from))?;
+        let profile = self.site.profile_of(self.vpc)?;
         let is_leaked = self.address(from.is_ipv6()).is_some_and(|own| self.site.leaks_route_to(profile, own));
-        (!is_leaked).then(|| {
-            format!(
-                "an EVPN gateway that imports the routes of VPC `{}`, which the underlay does not get",
-                self.vpc.name
-            )
-        })
+        if is_leaked || metadata_service().destination.contains(&from) {
+            return None;
+        }
+        let vpc = &self.vpc.name;
+        Some(format!("an EVPN gateway that imports the routes of VPC `{vpc}`, which the underlay does not get"))
     }
 }
 

@@ -1,4 +1,6 @@
 //! The site's walls: what is closed to every tenant, and the services that are open all the same. Pure.
+//!
+//! **Invariant.** Only a service opens a wall. Otherwise a tenant's own group could open the way to the site's machines.
 
 use std::net::{IpAddr, SocketAddr};
 
@@ -35,8 +37,8 @@ impl SiteNetwork {
             let server = rule.destination.filter(|to| to.prefix_len() == to.max_prefix_len());
             opens(rule) && server.is_some_and(|server| self.pools().all(|(pool, _)| !pool.contains(&server)))
         };
-        let overrides = self.policy_overrides.iter().filter(|_| self.services.is_none()).filter(names_server);
-        self.services.iter().flatten().chain(overrides)
+        let overrides = if self.services.is_none() { self.policy_overrides.as_slice() } else { &[] };
+        self.services.iter().flatten().chain(overrides.iter().filter(names_server))
     }
 
     /// The site's infrastructure and its open services, as a DPU's configuration has them.
@@ -60,14 +62,14 @@ impl SiteNetwork {
 
     /// The prefixes of a routed VPC that other tenants can reach through the underlay, although VPCs should be isolated.
     pub fn leaked_in_the_open(&self, vpc: &Vpc) -> Vec<IpNet> {
-        let leaks = self.isolation == Isolation::Mutual && self.profile_of(vpc).is_some_and(|one| one.leak_host_routes);
+        let leaks =
+            self.isolation == Isolation::Mutual && self.profile_of(vpc).is_some_and(|profile| profile.leak_host_routes);
+        if !leaks {
+            return Vec::new();
+        }
         let is_closed =
             |net: &IpNet| self.site_fabric_prefixes.iter().chain(&self.deny_prefixes).any(|all| all.contains(net));
-        vpc.live_prefixes()
-            .filter(|_| leaks)
-            .flat_map(VpcPrefix::nets)
-            .filter(|net| net.addr().is_ipv4() && !is_closed(net))
-            .collect()
+        vpc.live_prefixes().flat_map(VpcPrefix::nets).filter(|net| net.addr().is_ipv4() && !is_closed(net)).collect()
     }
 
     /// Returns all prefixes that the isolation policy blocks.
@@ -98,12 +100,13 @@ impl SiteNetwork {
     /// A warning if the isolation policy keeps hosts from a boot server.
     #[must_use]
     pub fn boot_server_warning(&self, server: IpAddr) -> Option<String> {
-        (self.is_behind_walls(server) && !self.is_service(server)).then(|| {
-            format!(
-                "hosts of tenants cannot reach the boot server {server}, so no release can end: add \
-                 `{{name: boot, address: {server}}}` to `network.services`"
-            )
-        })
+        if !self.is_behind_walls(server) || self.is_service(server) {
+            return None;
+        }
+        Some(format!(
+            "hosts of tenants cannot reach the boot server {server}, so no release can end: add \
+             `{{name: boot, address: {server}}}` to `network.services`"
+        ))
     }
 
     /// Settings that leave something open that should be closed, or the reverse, for people.

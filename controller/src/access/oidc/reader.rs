@@ -56,7 +56,8 @@ impl KeyReader {
     }
 
     async fn get(&self, address: &str) -> Result<Value> {
-        let (mut response, mut body) = (self.http.get(address).send().await?, Vec::new());
+        let mut response = self.http.get(address).send().await?;
+        let mut body = Vec::new();
         ensure!(response.status().is_success(), "{address} responds with {}", response.status());
         while let Some(chunk) = response.chunk().await? {
             body.extend_from_slice(&chunk);

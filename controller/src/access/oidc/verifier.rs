@@ -69,7 +69,7 @@ impl Verifier {
     pub(crate) fn check(&self, sign_in: &SignIn) -> Result<(), Status> {
         let is_valid = Timestamp::now().since_epoch() <= sign_in.end.saturating_add(LEEWAY)
             && self.has_key(sign_in.key.as_deref());
-        is_valid.then_some(()).ok_or_else(|| Status::unauthenticated("the token is no longer valid"))
+        if is_valid { Ok(()) } else { Err(Status::unauthenticated("the token is no longer valid")) }
     }
 
     /// If a token names an unknown key, has the keys read again, and returns the wait for that.
@@ -77,8 +77,8 @@ impl Verifier {
         if self.has_key(decode_header(token).ok()?.kid.as_deref()) {
             return None;
         }
-        let (mut read, mut wanted_at) =
-            (self.keys.subscribe(), self.wanted_at.lock().unwrap_or_else(PoisonError::into_inner));
+        let mut read = self.keys.subscribe();
+        let mut wanted_at = self.wanted_at.lock().unwrap_or_else(PoisonError::into_inner);
         if wanted_at.is_none_or(|at| at.elapsed() >= READING_PAUSE) {
             *wanted_at = Some(Instant::now());
             self.wanted.notify_one();

@@ -1,4 +1,21 @@
 //! Stores what a DPU reports: the versions that it runs, and its health.
+//!
+//! # Invariant
+//!
+//! A report confirms only what this database has assigned. One that is ahead of it fences its DPU, and what it names is
+//! reserved before anything else is stored.
+//!
+//! # The failure that it prevents
+//!
+//! After a restore, a DPU runs versions that the database has lost. Taken as a confirmation, its report would end a
+//! release or a former route that the DPU has never carried out.
+//!
+//! # Order of steps
+//!
+//! 1. Refuse the report of an unknown DPU, and drop one from before its DPU's fence.
+//! 2. Note what a DPU uses that is ahead of the database.
+//! 3. Stop if the report only repeats the last one. Nearly all do, and they need no transaction.
+//! 4. Store it, together with the fence or the end of the routes that it shows.
 
 use std::sync::Arc;
 
@@ -29,6 +46,16 @@ use crate::{
 /// Characters of a DPU's error that are kept.
 const MAX_ERROR_CHARS: usize = 500;
 
+/// A report that has to be stored, with what follows from it.
+struct News {
+    observation: Observation,
+    health: HealthReport,
+    /// The DPU runs these versions, which the database has never assigned.
+    ahead: Option<HeldVersions>,
+    /// The report confirms the end of these routes.
+    ended_routes: Vec<Arc<FormerRoute>>,
+}
+
 impl Operations {
     /// Stores a DPU's report, with what its agent adds while the site refuses to configure the DPU. A report
     /// that repeats the last changes only a time in memory.
@@ -42,7 +69,8 @@ impl Operations {
         caller.require(Permission::RunDpuAgent)?;
         caller.authorize_for(&observation.dpu)?;
         let now = observation.observed_at;
-        let (cache, runs) = (self.store.cached().await?, RunningVersions::of_report(&observation));
+        let cache = self.store.cached().await?;
+        let runs = RunningVersions::of_report(&observation);
         let reported_use = ReportedUse { seen: &observation, holdings: holdings.as_ref() };
         let record = cache.host_of_dpu(&observation.dpu);
         let Some((record, dpu)) = record.as_ref().and_then(|record| Some((record, record.dpu(&observation.dpu)?)))
@@ -53,24 +81,34 @@ impl Operations {
             }
             return Err(refusal);
         };
-        let stored = record.health.get(&dpu.id).into_iter().flatten().map(|entry| &entry.report);
-        let former = stored.into_iter().find(|former| former.source == AGENT_SOURCE);
-        let mut report = parse_report("dpu_health", health, AGENT_SOURCE.to_owned(), former, now, LongTexts::Truncate)?;
-        report.observed_at = Some(now);
+        let former_health = agents_health(record, dpu);
+        let mut health =
+            parse_report("dpu_health", health, AGENT_SOURCE.to_owned(), former_health, now, LongTexts::Truncate)?;
+        health.observed_at = Some(now);
         if is_from_before_fence(record, &observation) {
             return Ok(());
         }
-        let held = runs.never_assigned(&self.store, dpu, record, now).or_else(|| fence_without_alert(record, dpu));
-        let is_fenced = held.is_some() || record.numbers_of(&dpu.id).held.is_some();
+
+        let ahead = runs.never_assigned(&self.store, dpu, record, now).or_else(|| fence_without_alert(record, dpu));
+        let is_fenced = ahead.is_some() || record.numbers_of(&dpu.id).held.is_some();
         reported_use.note(&self.store, record, dpu, is_fenced).await?;
-        let same = record.observations.get(&dpu.id).is_some_and(|last| observation.repeats(last));
-        let former_routes = cache.former_routes.get(dpu.id.as_str());
-        let ends_routes = !former_routes.is_empty() && !is_fenced && confirms_desired(record, dpu, &observation);
-        if held.is_none() && same && !ends_routes && former.is_some_and(|former| repeats(&report, former)) {
+
+        let mut ended_routes = cache.former_routes.get(dpu.id.as_str());
+        if !ended_routes.is_empty() && (is_fenced || !confirms_desired(record, dpu, &observation)) {
+            ended_routes.clear();
+        }
+        let is_repeated = record.observations.get(&dpu.id).is_some_and(|last| observation.repeats(last))
+            && former_health.is_some_and(|former| repeats(&health, former));
+        if is_repeated && ahead.is_none() && ended_routes.is_empty() {
             cache.reported(dpu.id.as_str(), now);
             self.dirty.mark_reported(&dpu.host);
             return Ok(());
         }
+        self.store_report(caller, record, dpu, News { observation, health, ahead, ended_routes }).await
+    }
+
+    async fn store_report(&self, caller: &Caller, record: &HostRecord, dpu: &Dpu, news: News) -> Result<(), OpError> {
+        let News { observation, health, ahead, ended_routes } = news;
         let mut tx = self.begin_even_if_paused(caller).await?.batched();
         if record.host.quarantine.is_some() {
             // Its operator has to see whether the quarantine is in effect, also on a full disk.
@@ -78,17 +116,17 @@ impl Operations {
         }
         if tx.dpu(&dpu.id).await?.is_none() {
             drop(tx);
-            return Err(self.unknown_dpu(&dpu.id, runs).await);
+            return Err(self.unknown_dpu(&dpu.id, RunningVersions::of_report(&observation)).await);
         }
-        if let Some(held) = held {
-            Box::pin(self.handle_dpu_ahead(&mut tx, dpu, &held, record)).await?;
+        if let Some(ahead) = ahead {
+            Box::pin(self.handle_dpu_ahead(&mut tx, dpu, &ahead, record)).await?;
         }
-        if ends_routes {
-            Box::pin(end_former_routes(&mut tx, dpu, &observation, &former_routes)).await?;
+        if !ended_routes.is_empty() {
+            Box::pin(end_former_routes(&mut tx, dpu, &observation, &ended_routes)).await?;
         }
         note_answer(&mut tx, record, &observation).await?;
         tx.put_observation(&observation).await?;
-        tx.put_health_report(&dpu.id, &AppliedReport { mode: ApplyMode::Merge, report }).await?;
+        tx.put_health_report(&dpu.id, &AppliedReport { mode: ApplyMode::Merge, report: health }).await?;
         let services = record.instance.as_ref().and_then(|instance| instance.services.as_ref());
         if services.is_some_and(|services| !services.removed.is_empty()) {
             drop_ended_services(&mut tx, &dpu.host).await?;
@@ -116,6 +154,11 @@ impl Operations {
         tx.remove_health_report(&dpu.id, HELD_SOURCE).await?;
         Ok(())
     }
+}
+
+/// Returns the health that a DPU's agent has reported last.
+fn agents_health<'a>(record: &'a HostRecord, dpu: &Dpu) -> Option<&'a HealthReport> {
+    record.health.get(&dpu.id)?.iter().map(|entry| &entry.report).find(|report| report.source == AGENT_SOURCE)
 }
 
 /// True if a fenced DPU's report is of an earlier version than the one for which it is fenced. Such a report was delayed,
@@ -175,14 +218,15 @@ async fn note_answer(tx: &mut Tx, known: &HostRecord, seen: &Observation) -> Res
     // Another DPU's report can be in this transaction.
     let mut record = tx.host_record(&known.host.id).await?;
     record.observations.insert(seen.dpu.clone(), Box::new(seen.clone()));
-    let instance = record.instance.as_ref().filter(|instance| is_sent(&record, instance));
-    let (Some(instance), Some(dpu)) = (instance, record.dpu(&seen.dpu)) else { return Ok(()) };
+    let Some(instance) = record.instance.as_ref().filter(|instance| is_sent(&record, instance)) else { return Ok(()) };
+    let Some(dpu) = record.dpu(&seen.dpu) else { return Ok(()) };
     if runs_instance(&record, instance) {
         return tx.note_answer(instance, "confirmed", "its DPUs", seen.observed_at).await;
     }
-    let Some(error) = seen.network_error.as_ref().filter(|_| !runs_its_part(&record, dpu, instance)) else {
+    let Some(error) = &seen.network_error else { return Ok(()) };
+    if runs_its_part(&record, dpu, instance) {
         return Ok(());
-    };
+    }
     let answer = format!("not applied: {}", types::first_chars(error, MAX_ERROR_CHARS));
     tx.note_answer(instance, &answer, &format!("DPU {}", dpu.name), seen.observed_at).await
 }

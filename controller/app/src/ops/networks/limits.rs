@@ -40,7 +40,7 @@ impl Operations {
             }
         }
         // A host boots by the first port of its primary DPU.
-        let boots_by = wanted.iter().find(|one| one.dpu_position == 0 && one.function == PortFunction::Physical);
+        let boots_by = wanted.iter().find(|port| port.dpu_position == 0 && port.function == PortFunction::Physical);
         let vpc = boots_by
             .and_then(|port| vpcs.iter().find(|vpc| vpc.prefixes.iter().any(|prefix| prefix.id == port.prefix)));
         let server = self.boot_service().and_then(|boot| address_in(boot.url())).or_else(|| site.boot_server());
@@ -138,7 +138,8 @@ async fn excesses<'a>(
     instances: &'a [Instance],
 ) -> Result<Vec<(&'a Instance, Excess)>, OpError> {
     let (vpcs, groups) = tx.networks_of(instances).await?;
-    let (vpcs, groups) = (Vec::from_iter(&vpcs), Vec::from_iter(&groups));
+    let vpcs = Vec::from_iter(&vpcs);
+    let groups = Vec::from_iter(&groups);
     let mut sizes = NetworkSizes::new(site, &vpcs, &groups);
     Ok(instances.iter().filter_map(|instance| Some((instance, sizes.excess(instance)?))).collect())
 }

@@ -1,4 +1,13 @@
 //! Tenants' networks on Ethernet: VPCs, security groups, addresses, and who reaches whom.
+//!
+//! # Invariant
+//!
+//! A change is stored only if every DPU that it touches could still hold its configuration, and no public address would
+//! lose its group. Each such DPU then has to confirm a new version. The end of a peering is never refused for its size.
+//!
+//! # The failure that it prevents
+//!
+//! A DPU that cannot apply a change keeps its former rules, while its tenant believes that a port is closed.
 
 mod addresses;
 pub(super) mod deletion;

@@ -61,7 +61,8 @@ impl Operations {
     ) -> Result<SecurityGroup, DetailedError> {
         caller.require(Permission::ManageBelongings)?;
         let now = Timestamp::now();
-        let (sent_version, field) = (request.version.clone(), "tenant_organization_id");
+        let sent_version = request.version.clone();
+        let field = "tenant_organization_id";
         let tenant = caller.tenant_for(field, &request.tenant_organization_id)?;
         check_name("name", &request.name)?;
         let tenant = required_tenant(field, tenant)?;

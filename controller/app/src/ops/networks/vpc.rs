@@ -124,15 +124,7 @@ impl Operations {
             if found.is_none() {
                 check_not_being_deleted(&blocks, &being_deleted)?;
             }
-            prefixes.push(found.ok_or_else(|| match blocks.iter().any(|block| block.addr().is_ipv4()) {
-                true => {
-                    field_error(OpError::Exhausted, "prefixes", "the tenant's blocks have no free /24: give a prefix")
-                }
-                false => invalid_field(
-                    "prefixes",
-                    format!("must be 1 to {MAX_PREFIXES}, as the tenant has no IPv4 block (sitectl: --prefix)"),
-                ),
-            })?);
+            prefixes.push(found.ok_or_else(|| no_free_prefix(&blocks))?);
         }
         check_blocks(&mut tx, caller, tenant, &holder, &prefixes).await?;
         let planned =
@@ -229,7 +221,8 @@ impl Operations {
         request: &site::CreateSegmentRequest,
     ) -> Result<VpcPrefix, DetailedError> {
         caller.require(Permission::ManageBelongings)?;
-        let (site, name) = (&*self.active_network()?, &request.name);
+        let site = &*self.active_network()?;
+        let name = &request.name;
         check_network_name(name)?;
         let prefixes = parse_prefixes("prefixes", &request.prefixes)?;
         let nets = match prefixes[..] {
@@ -284,7 +277,8 @@ impl Operations {
     ) -> Result<Option<String>, OpError> {
         caller.require(Permission::ManageBelongings)?;
         let mut tx = self.begin(caller).await?;
-        let (vpc, wanted) = (known_vpc(&mut tx, caller, &request.vpc).await?, request.segment);
+        let vpc = known_vpc(&mut tx, caller, &request.vpc).await?;
+        let wanted = request.segment;
         let is_meant =
             |one: &&VpcPrefix| one.name.as_ref().is_some_and(|name| *name == wanted || one.id.to_string() == wanted);
         let missing = || OpError::NotFound(format!("VPC `{}` has no segment `{}`", vpc.name, wanted.escape_default()));
@@ -496,4 +490,15 @@ fn shown(networks: &Networks, caller: &Caller, vpc: &Vpc) -> (Vpc, Vec<String>) 
     let name = |stored: &str| caller.shown(stored).to_owned();
     let security_group = vpc.security_group.as_deref().map(name);
     (Vpc { name: name(&vpc.name), security_group, ..vpc.clone() }, peers.map(|peer| name(&peer.name)).collect())
+}
+
+/// Returns the refusal of a VPC without prefixes, for which the tenant's blocks have no room.
+fn no_free_prefix(blocks: &[IpNet]) -> DetailedError {
+    if blocks.iter().any(|block| block.addr().is_ipv4()) {
+        return field_error(OpError::Exhausted, "prefixes", "the tenant's blocks have no free /24: give a prefix");
+    }
+    invalid_field(
+        "prefixes",
+        format!("must be 1 to {MAX_PREFIXES}, as the tenant has no IPv4 block (sitectl: --prefix)"),
+    )
 }

@@ -224,7 +224,10 @@ async fn possible_hosts(
     let mut is_known = order.location.key.is_empty();
     for record in cache.after("") {
         tokio::task::consume_budget().await;
-        let Some(rack) = order.location.value_of(&record).filter(|_| order.location.admits(&record)) else { continue };
+        let Some(rack) = order.location.value_of(&record) else { continue };
+        if !order.location.admits(&record) {
+            continue;
+        }
         is_known = true;
         let is_kept = record.instance.as_ref().is_some_and(|instance| instance.deletion_requested_at.is_none());
         let fits = order.types.contains(host_type(&record)) && is_built_for(&record, &order.template);

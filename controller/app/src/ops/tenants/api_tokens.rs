@@ -239,7 +239,10 @@ impl Operations {
 /// Refuses a tenant's token the revocation of one that it came from, which would leave only an operator to help. The
 /// `family` begins with the named token.
 fn check_caller_survives(caller: &Caller, family: &[&ApiToken], is_forced: bool) -> Result<(), OpError> {
-    let Some(own) = caller.token().filter(|_| caller.tenant().is_some()) else { return Ok(()) };
+    if caller.tenant().is_none() {
+        return Ok(());
+    }
+    let Some(own) = caller.token() else { return Ok(()) };
     if family.iter().skip(1).all(|descendant| descendant.hash != own.hash) || (is_forced && own.is_renewable()) {
         return Ok(());
     }

@@ -53,7 +53,7 @@ pub(super) async fn invoke_instance_power(
     request: Request<forge::InstancePowerRequest>,
 ) -> ForgeResult<forge::InstancePowerResult> {
     let (caller, request) = service.split(request);
-    let consenting = request.instance_id.as_ref().filter(|_| request.apply_updates_on_reboot);
+    let consenting = if request.apply_updates_on_reboot { request.instance_id.as_ref() } else { None };
     let warning = consenting.and_then(|id| service.ops.consent_warning(&caller, &id.value));
     let restarted = service.ops.restart_instance_detailed(&caller, request).await;
     warned(warning, reasoned(restarted.map(|()| forge::InstancePowerResult {})))
