@@ -83,6 +83,8 @@ fn main() -> Result<(), Box<dyn Error>> {
             "forge.FlatInterfaceConfig.public_addresses",
             "#[serde(skip_serializing_if = \"Vec::is_empty\")]",
         )
+        .field_attribute("outside_openings", "#[serde(skip_serializing_if = \"Vec::is_empty\")]")
+        .field_attribute("outside_losses", "#[serde(skip_serializing_if = \"Vec::is_empty\")]")
         .field_attribute("unknown_fields", "#[serde(skip)]")
         .field_attribute("site.WorkArgument.value", "#[serde(flatten)]")
         .field_attribute("site.WorkReport.report", "#[serde(flatten)]")

@@ -10,7 +10,7 @@ use app::{
     },
     network::{check_configured_claims, note_configured_claims},
     ops::{Caller, Role},
-    rollout::{Started, plan_lines},
+    rollout::{Started, outside_warning, plan_lines},
     site_file::{check_entries, check_new_addresses_beside},
 };
 use fleet::{
@@ -175,7 +175,8 @@ fn describe(started: Started) -> Vec<Checked> {
         }
         Started::RollingOut(plan) => {
             let news = "the site file's `network` has been edited, and a start rolls that out in stages".to_owned();
-            [news].into_iter().chain(lines(plan)).map(Checked::Fine).collect()
+            let note = if outside_warning(&plan).is_some() { Checked::Warning } else { Checked::Fine };
+            [news].into_iter().chain(lines(plan)).map(note).collect()
         }
         Started::Kept(why, plan) => {
             let news = format!(

@@ -72,7 +72,7 @@ pub(crate) use self::{
 };
 pub use self::{
     plan::{Inspector, SampleProofs},
-    plan_lines::plan_lines,
+    plan_lines::{outside_warning, plan_lines},
     progress::dpus_on_target,
     rollouts::Rollouts,
     startup::Started,

@@ -16,7 +16,7 @@ use std::{
 
 use fleet::{
     HostRecord, PortFunction, SiteCache, Vpc,
-    network::{SiteNetwork, SiteServers, changed_ways},
+    network::{SiteNetwork, SiteServers, changed_ways, changed_ways_outside},
 };
 use proto::{forge, site};
 use serde::{Deserialize, Serialize};
@@ -149,6 +149,9 @@ fn compare_networks(
     plan.openings = shortened(ways.openings);
     plan.gains = shortened(ways.gains);
     plan.losses = shortened(ways.losses);
+    let outside = changed_ways_outside(active, target, records.iter().map(Arc::as_ref), &cache.networks());
+    plan.outside_openings = shortened(outside.openings);
+    plan.outside_losses = shortened(outside.losses);
     plan.unasked_losses = shortened(between_stages::lost_ways(active, target, records, &vpcs));
 
     plan.faults.extend(lost_boot_routes(active, target, cache));

@@ -21,6 +21,8 @@ pub fn plan_lines(plan: &site::RolloutPlan) -> Vec<String> {
     for (label, list) in [
         ("OPENS", &plan.openings),
         ("LOSES", &plan.unasked_losses),
+        ("OUTSIDE opens", &plan.outside_openings),
+        ("OUTSIDE loses", &plan.outside_losses),
         ("gains", &plan.gains),
         ("loses", &plan.losses),
         ("lost already", &plan.standing_losses),
@@ -30,7 +32,20 @@ pub fn plan_lines(plan: &site::RolloutPlan) -> Vec<String> {
     ] {
         lines.extend(list.iter().map(|line| format!("{label}: {line}")));
     }
+    lines.extend(outside_warning(plan).map(|warning| format!("warning: {warning}")));
     lines.iter().map(|line| types::one_line(line)).collect()
+}
+
+/// Returns a sentence for a plan that changes who reaches public addresses. Unlike an opening between tenants, that needs
+/// no option, so that scripts which worked before keep working.
+#[must_use]
+pub fn outside_warning(plan: &site::RolloutPlan) -> Option<&'static str> {
+    match (plan.outside_openings.is_empty(), plan.outside_losses.is_empty()) {
+        (true, true) => None,
+        (false, true) => Some("this opens ways between tenants' public addresses and the outside"),
+        (true, false) => Some("this cuts ways between tenants' public addresses and the outside"),
+        (false, false) => Some("this opens and cuts ways between tenants' public addresses and the outside"),
+    }
 }
 
 /// Returns a number with its noun, such as `1 DPU` or `2 DPUs`.

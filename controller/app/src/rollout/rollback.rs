@@ -6,7 +6,7 @@
 
 use std::{collections::BTreeSet, sync::Arc};
 
-use fleet::network::{ChangedWays, changed_ways};
+use fleet::network::{ChangedWays, changed_ways, changed_ways_outside};
 use proto::site;
 use store::{Author, StoreError};
 
@@ -133,6 +133,8 @@ impl Rollouts {
         } else {
             changed_ways(&target.network, &view.active.network, reached.iter().map(Arc::as_ref), &vpcs)
         };
+        let records = reached.iter().map(Arc::as_ref);
+        let outside = changed_ways_outside(&target.network, &view.active.network, records, &cache.networks());
         Ok(Some(site::RolloutPlan {
             changes: target.changes_to(&view.active),
             dpus: saturating_u32(reached.iter().map(|record| record.dpus.len()).sum()),
@@ -141,6 +143,8 @@ impl Rollouts {
             openings: shortened(ways.openings),
             gains: shortened(ways.gains),
             losses: shortened(ways.losses),
+            outside_openings: shortened(outside.openings),
+            outside_losses: shortened(outside.losses),
             ..Default::default()
         }))
     }

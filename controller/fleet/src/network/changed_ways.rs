@@ -12,7 +12,9 @@ use ipnet::IpNet;
 use traffic::{Addresses, Packet, Protocol, address_at, bounds, limits::special_purpose};
 
 use super::{
-    reach::{Destination, HostPort, Layer, Verdict, reach},
+    comparison::{Change, ChangedWays, Difference},
+    reach::{Destination, HostPort, Layer, reach},
+    samples::CLIENT_PORT,
     settings::SiteNetwork,
 };
 use crate::{
@@ -26,19 +28,6 @@ const MAX_PLACES: usize = 128;
 const MAX_PORTS: usize = 32;
 /// Ports of different VPCs that are kept of one kind, to find two that are not peered.
 const MAX_EXAMPLES: usize = 8;
-const CLIENT_PORT: u16 = 49152;
-
-/// The differences, for people.
-#[derive(Debug, Default)]
-#[non_exhaustive]
-pub struct ChangedWays {
-    /// Ways that tenants gain to each other or to the site.
-    pub openings: Vec<String>,
-    /// Other ways that they gain.
-    pub gains: Vec<String>,
-    /// Ways that they lose.
-    pub losses: Vec<String>,
-}
 
 /// An address of an instance.
 #[derive(Clone, Copy)]
@@ -177,7 +166,7 @@ fn rules(site: &SiteNetwork) -> impl Iterator<Item = &SecurityRule> {
 }
 
 /// The sets of addresses that the settings tell apart.
-fn areas(site: &SiteNetwork) -> impl Iterator<Item = Addresses> {
+pub(super) fn areas(site: &SiteNetwork) -> impl Iterator<Item = Addresses> {
     let profiles = site.routed.iter().flat_map(|routed| routed.profiles.values().chain([&routed.profile]));
     let lists =
         [site.closed_fabric(), &site.deny_prefixes].into_iter().chain(profiles.map(|one| &one.accepted_leaks[..]));
@@ -276,16 +265,15 @@ impl Comparison<'_> {
         let with_ports =
             self.ports.iter().flat_map(|ports| [Protocol::TCP, Protocol::UDP].map(|one| packet(one, *ports)));
         let packets: Vec<Packet> = with_ports.chain([packet(Protocol::icmp(address.is_ipv6()), (0, 0))]).collect();
-        let [before, after] = self.settings.map(|site| {
+        let judge = |site: &SiteNetwork, packet: &Packet| {
             let sender = HostPort::bare(site, from.record, from.interface, from.vpc).beside(to.map(|to| to.vpc));
             let receiver = to.map(|to| HostPort::bare(site, to.record, to.interface, to.vpc));
-            let to = receiver.as_ref().map_or(Destination::Elsewhere, Destination::Port);
-            packets.iter().map(|packet| reach(&sender, to, packet)).collect::<Vec<Verdict>>()
-        });
-        for (is_gain, denying, permitting) in [(true, &before, &after), (false, &after, &before)] {
-            let all = || packets.iter().zip(denying.iter().zip(permitting));
-            let changed: Vec<_> = all().filter(|(_, (one, other))| !one.permitted && other.permitted).collect();
-            let Some((example, (denied, _))) = changed.first() else { continue };
+            reach(&sender, receiver.as_ref().map_or(Destination::Elsewhere, Destination::Port), packet)
+        };
+        let [old, new] = self.settings;
+        let difference = Difference::of(&packets, |packet| judge(old, packet), |packet| judge(new, packet));
+        for (is_gain, changed) in [(true, &difference.gained), (false, &difference.lost)] {
+            let Some(Change { packet: example, denial: denied, .. }) = changed.first() else { continue };
             let name = example.protocol.name().unwrap_or_default();
             let traffic = match changed.len() == packets.len() {
                 true => "all traffic".to_owned(),
@@ -295,7 +283,7 @@ impl Comparison<'_> {
             let is_of_site = matches!(address, IpAddr::V4(address) if address.is_private());
             let opens = match to {
                 Some(to) => to.vpc.id != from.vpc.id && !from.vpc.peers.contains(&to.vpc.id),
-                None => is_of_site || changed.iter().any(|(_, (denied, _))| denied.layer == Layer::Walls),
+                None => is_of_site || changed.iter().any(|change| change.denial.layer == Layer::Walls),
             };
             let (lines, when) = match (is_gain, opens) {
                 (true, true) => (&mut ways.openings, "today"),

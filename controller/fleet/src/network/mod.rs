@@ -7,6 +7,7 @@ mod changed_settings;
 mod changed_ways;
 mod claim;
 mod claims;
+mod comparison;
 mod convergence;
 mod desired;
 mod exposure;
@@ -15,6 +16,7 @@ mod holders;
 mod intercept;
 mod link;
 mod older_agents;
+mod outside;
 mod pool_use;
 mod port_group;
 mod prefixes;
@@ -22,6 +24,7 @@ mod public_addresses;
 mod public_pools;
 mod reach;
 mod safeguards;
+mod samples;
 mod security_rules;
 mod settings;
 mod site_servers;
@@ -36,9 +39,10 @@ pub use admission::{
 };
 pub use boot_access::{boot_rules, relay_boots};
 pub use changed_settings::{changed_settings, listed_settings};
-pub use changed_ways::{ChangedWays, changed_ways};
+pub use changed_ways::changed_ways;
 pub use claim::{Claim, Holder, Resource};
 pub use claims::{Claims, Overlap};
+pub use comparison::ChangedWays;
 pub use convergence::{
     NetworkVersions, Unconfirmed, is_being_handed_over, runs_instance, runs_instance_network, runs_its_part,
     settles_for_tenant, unconfirmed_network, unconverged,
@@ -50,6 +54,7 @@ pub use holders::bmc_claims;
 pub use intercept::TrafficIntercept;
 pub use link::{Attachment, changing_links, generated_links, host_sides};
 pub use older_agents::close_walls_by_overrides;
+pub use outside::changed_ways_outside;
 pub use pool_use::{PoolUse, capacities, pool_uses};
 pub use port_group::admits_site_image;
 pub use prefixes::{Usable, after, gateway_of, is_host_address, overlap};
@@ -57,7 +62,7 @@ pub use public_addresses::{
     PublicObstacle, awaits_only_public_addresses, public_addresses, public_dpu, public_port, route_public_addresses,
 };
 pub use public_pools::PublicPools;
-pub use reach::{BGP, Destination, HostPort, Layer, Verdict, blocked_server, reach, reach_back};
+pub use reach::{BGP, Destination, HostPort, Layer, Verdict, blocked_server, reach, reach_back, reach_from_outside};
 pub use safeguards::Safeguards;
 pub use security_rules::{parse_rule, parse_rules};
 pub use settings::{AdminSegment, EXPOSED, Isolation, RouteTarget, RoutedVpcs, RoutingProfile, SiteNetwork};

@@ -2,12 +2,13 @@
 //!
 //! A packet from a host passes four layers, and a later one can only narrow what the earlier ones leave: quarantine, the
 //! site's walls, the site's overrides, the security group of the port. It then needs a route, and at another host it meets
-//! that one's quarantine, the overrides and that port's group. What DPUs render is tested against this.
+//! that one's quarantine, the overrides and that port's group. A client outside the site has routes only to public
+//! addresses. What DPUs render is tested against this.
 
 use std::net::IpAddr;
 
 use ipnet::IpNet;
-use traffic::{NEIGHBOR_DISCOVERY, Packet, Protocol, metadata_service};
+use traffic::{Match, NEIGHBOR_DISCOVERY, Packet, Protocol, metadata_service};
 
 use super::{
     link::host_sides,
@@ -184,6 +185,23 @@ impl<'a> HostPort<'a> {
     pub(super) fn beside(mut self, other: Option<&'a Vpc>) -> Self {
         self.peers.extend(other.filter(|other| self.vpc.peers.contains(&other.id)));
         self
+    }
+
+    /// Returns the port as it is once its host is connected and not quarantined.
+    pub(super) fn connected(self) -> Self {
+        Self { is_assumed_up: true, ..self }
+    }
+
+    /// Returns what the overrides and the port's group match.
+    pub(super) fn rules(&self) -> impl Iterator<Item = Match> {
+        let of_group = self.group.iter().flat_map(|own| own.for_site_image.iter().chain(&own.group.rules));
+        self.site.policy_overrides.iter().chain(of_group).map(SecurityRule::packets)
+    }
+
+    /// Returns the public addresses that are routed to the port.
+    #[must_use]
+    pub fn public_addresses(&self) -> &[IpAddr] {
+        &self.public_addresses
     }
 
     /// The port on a site with a boot service, whose rules precede those of a security group.
@@ -457,6 +475,18 @@ pub fn reach_back(from: &HostPort<'_>, to: Destination<'_>, packet: &Packet) -> 
         Destination::Port(to) => travel(to, Destination::Port(from), &packet.reply(), is_tracked),
         Destination::Vpc(_) | Destination::Elsewhere => from.ingress(&packet.reply(), is_tracked),
     })
+}
+
+/// Whether a packet from a client outside the site reaches a port.
+#[must_use]
+pub fn reach_from_outside(to: Destination<'_>, packet: &Packet) -> Verdict {
+    match to {
+        Destination::Port(port) if port.has_public_address(packet.destination) => port.ingress(packet, false),
+        _ => {
+            let reason = format!("{} is not the public address of an instance", packet.destination);
+            deny(Layer::Routes, format!("{reason}, and only those have a route from outside"))
+        }
+    }
 }
 
 fn travel(from: &HostPort<'_>, to: Destination<'_>, packet: &Packet, is_reply: bool) -> Verdict {

@@ -11,13 +11,14 @@ const EXAMPLES: &str = "\
 Examples:
   sitectl instance reach web db --port tcp/5432
   sitectl instance reach web 192.0.2.53 --port udp/53
+  sitectl instance reach 198.51.100.7 web --port tcp/22
 
 The answer is for the desired configuration; `instance show` says whether the DPUs have applied it.";
 
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct ReachArgs {
-    /// Source: id or name of an instance, or the name of its host
+    /// Source: an instance, its host, or an IP address, which can be that of a client outside the site
     from: String,
     /// Destination: an instance, its host, or an IP address
     to: String,
@@ -49,13 +50,19 @@ fn port(text: &str) -> Result<(String, u16), &'static str> {
 
 impl ReachArgs {
     pub(super) async fn run(self, controller: &mut Controller, format: Format) -> Result<String, Failure> {
-        let instance_id = find(controller, &self.from).await?.id.unwrap_or_default().value;
+        let (instance_id, source) = match crate::arguments::address(&self.from) {
+            Ok(_) if self.source.is_some() || self.ib => {
+                return Err(Failure::Usage("--source and --ib need an instance as the source".to_owned()));
+            }
+            Ok(address) => (String::new(), Some(address)),
+            Err(_) => (find(controller, &self.from).await?.id.unwrap_or_default().value, self.source),
+        };
         let destination = match crate::arguments::address(&self.to) {
             Ok(address) => address.to_string(),
             Err(_) => find(controller, &self.to).await?.id.unwrap_or_default().value,
         };
         let (protocol, port) = if self.ib { ("infiniband".to_owned(), 0) } else { self.port };
-        let source = self.source.map(|source| source.to_string()).unwrap_or_default();
+        let source = source.map(|source| source.to_string()).unwrap_or_default();
         let request = ReachRequest { instance_id, destination, protocol, port: port.into(), ipv6: self.ipv6, source };
         let failure = controller.failure();
         format.answer(&controller.site.explain_reach(request).await.map_err(failure)?.into_inner(), text)

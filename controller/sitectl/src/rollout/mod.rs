@@ -5,7 +5,7 @@ mod rollback;
 mod status;
 mod wanted;
 
-use app::rollout::plan_lines;
+use app::rollout::{outside_warning, plan_lines};
 use proto::site::{
     GetFleetConfigRequest, GetRolloutRequest, ListFleetConfigsRequest, PauseRolloutRequest, ResumeRolloutRequest,
     RolloutRequest, SteerRolloutRequest,
@@ -126,7 +126,8 @@ pub(crate) async fn run(
             }
             if !plan.changes.is_empty() && !yes && terminal::is_interactive() {
                 let warning = if pace.at_once { "All DPUs get this at once" } else { "This is rolled out in stages" };
-                terminal::confirm(warning, "apply")?;
+                let outside = outside_warning(&plan).map(|outside| format!(", and {outside}")).unwrap_or_default();
+                terminal::confirm(&format!("{warning}{outside}"), "apply")?;
             }
             for part in wanted.build_parts() {
                 controller.site.upload_agent_build(part).await.map_err(&failure)?;

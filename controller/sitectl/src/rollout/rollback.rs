@@ -1,6 +1,6 @@
 //! `sitectl rollout rollback` shows where it goes, and then goes exactly there.
 
-use app::rollout::plan_lines;
+use app::rollout::{outside_warning, plan_lines};
 use proto::site::{RevertRolloutRequest, RollbackPlan};
 
 use super::status::{self, Goal};
@@ -50,8 +50,11 @@ pub(super) async fn run(args: RollbackArgs, mut controller: Controller, format: 
         if has_fault {
             return Err(Failure::Refused("this cannot be rolled out".to_owned()));
         }
-        if !is_bare && !preview.steps.is_empty() && !args.yes && terminal::is_interactive() {
-            terminal::confirm(&format!("This goes back to configuration {}", preview.to), "rollback")?;
+        let outside = preview.plan.as_ref().and_then(outside_warning);
+        let is_asked = !is_bare || outside.is_some();
+        if is_asked && !preview.steps.is_empty() && !args.yes && terminal::is_interactive() {
+            let outside = outside.map(|outside| format!(", and {outside}")).unwrap_or_default();
+            terminal::confirm(&format!("This goes back to configuration {}{outside}", preview.to), "rollback")?;
         }
         request.to = Some(preview.to);
     }

@@ -247,6 +247,46 @@ async fn a_template_that_loses_an_address_needs_consent_and_is_then_rolled_back(
     site.market.site.daemon.stop().await;
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn reach_and_the_plan_know_the_clients_outside() {
+    let site = PublicSite::start(&Database::sqlite(), "blue").await;
+    let Market { acme, operator, .. } = &site.market;
+    let ssh = json!({ "direction": "ingress", "action": "permit", "protocol": "tcp", "destination_ports": "22",
+        "source": "198.19.100.0/24" });
+    let out = json!({ "direction": "egress", "action": "permit", "protocol": "any" });
+    acme.must("PATCH security-groups/ssh", json!({ "add_rules": [ssh, out], "stateful_egress": true })).await;
+    assert_eq!(site.attach("web-1").await, "200");
+    let token = operator.must("POST tokens", json!({ "name": "ada", "role": "operator" })).await;
+    let ada = Client { token: token["secret"].as_str().unwrap().to_owned(), ..acme.clone() };
+    for (question, answer) in [
+        ("198.19.100.7 web-1 --port tcp/22", "permitted: tcp from 198.19.100.7 port 49152 to 198.18.0.7 port 22"),
+        ("198.19.100.7 198.18.0.7 --port tcp/80", "because no rule of security group `ssh"),
+        ("192.0.2.7 web-1 --port tcp/22", "denied"),
+        ("198.19.100.7 web-2 --port tcp/22", "is not the public address of an instance"),
+        ("198.18.0.7 198.19.100.7 --port tcp/443", "permitted: tcp from 198.18.0.7"),
+        ("10.64.0.200 web-1", "is neither the address of an instance, nor that of a client outside"),
+    ] {
+        let printed = site.market.sitectl(&ada, &format!("instance reach {question}")).await.1;
+        assert!(printed.contains(answer) && !printed.contains("replies are denied"), "{question}: {printed}");
+    }
+
+    let file = std::fs::read_to_string(site.market.site._dir.path().join("site.yaml")).unwrap();
+    for (rule, list, line) in [
+        ("ingress, action: deny, protocol: tcp, destination_ports: 22", "outside_losses", "tcp/22 from 198.19.100.0"),
+        ("ingress, action: deny, protocol: any, source: 128.0.0.0/1", "outside_losses", "outside → public address"),
+        ("egress, action: deny, protocol: any, source: 198.18.0.0/24", "outside_losses", "of tenant `acme` → outside"),
+        ("ingress, action: permit, protocol: udp, destination_ports: 161", "outside_openings", "udp/161 from"),
+        ("ingress, action: deny, protocol: tcp, destination_ports: 23", "outside_losses", "[]"),
+    ] {
+        let file = file.replace(POOL, &format!("{POOL}  policy_overrides: [{{direction: {rule}}}]\n"));
+        let plan = operator.must("POST rollout/plan", json!({ "site_file": file })).await;
+        assert!(plan[list].to_string().contains(line), "{rule}: {plan}");
+        let other = if list == "outside_losses" { "outside_openings" } else { "outside_losses" };
+        assert_eq!(plan[other], json!([]), "{rule}: {plan}");
+    }
+    site.market.site.daemon.stop().await;
+}
+
 #[test]
 fn a_pool_that_cannot_work_is_refused() {
     for (pools, fault) in [
