@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use proto::forge::{DpuHoldings, ManagedHostNetworkConfigResponse};
+use proto::forge::{DpuFilters, DpuHoldings, ManagedHostNetworkConfigResponse};
 
 use super::intent::IntentFile;
 
@@ -11,11 +11,26 @@ pub(crate) fn holdings(state_dir: &Path) -> Option<DpuHoldings> {
     let last = IntentFile::new(state_dir).last_config()?;
     let mut holdings = DpuHoldings { unchanged_since: last.unchanged_since, ..DpuHoldings::default() };
     // If NVUE has refused the last configuration, an earlier one still runs.
-    if let Some(running) = IntentFile::of_running(state_dir).last_config() {
+    let running = IntentFile::of_running(state_dir).last_config();
+    if let Some(running) = &running {
         add(&mut holdings, &running.config);
     }
     add(&mut holdings, &last.config);
+    holdings.filters = Some(filters(
+        &last.config,
+        running.as_ref().map(|running| -> &ManagedHostNetworkConfigResponse { &running.config }),
+    ));
     Some(holdings)
+}
+
+/// A restored database can send a quarantine, with its own outdated groups. The tenant's last word came before that.
+fn filters(last: &ManagedHostNetworkConfigResponse, running: Option<&ManagedHostNetworkConfigResponse>) -> DpuFilters {
+    let is_quarantined = last.managed_host_config.as_ref().is_some_and(|managed| managed.quarantine_state.is_some());
+    let source = match running {
+        Some(running) if is_quarantined && running.instance_id == last.instance_id => running,
+        _ => last,
+    };
+    DpuFilters { is_quarantined, interfaces: source.tenant_interfaces.clone() }
 }
 
 fn add(holdings: &mut DpuHoldings, config: &ManagedHostNetworkConfigResponse) {

@@ -58,6 +58,6 @@ pub use records::{AttachedAddresses, FormerRoute, PublicAddress};
 pub use records::{ClientKind, Deletion, Lease, VpcDns};
 pub use records::{ClockReading, Skew, UsageClock};
 pub use records::{DatabaseTrust, Found, SYSTEM_DISK, TypedFinding, UnreadableFinding};
-pub use records::{Holding, Holdings, HoldingsTable, SinceBackup};
+pub use records::{Enforced, Holding, Holdings, HoldingsTable, SinceBackup};
 pub use records::{ImageUrl, InstallSource, InstallStage, Installation, disk_label_choice};
 pub use records::{Interruption, Interruptions};

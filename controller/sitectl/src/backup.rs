@@ -94,7 +94,7 @@ pub(crate) struct RestoreArgs {
 
 #[derive(clap::Args)]
 pub(crate) struct ResumeArgs {
-    /// Only show which DPUs have not confirmed the restored state, and what would be cut
+    /// Only show which DPUs have not confirmed the restored state, and what would be opened or cut
     #[arg(long)]
     dry_run: bool,
     /// Resumes without those DPUs: their hosts stay as they are, and what they have reported goes to nobody else
@@ -222,7 +222,11 @@ fn progress(answer: &ResumeSiteResponse) -> String {
             answer.rollout_dpus
         ));
     }
-    for (heading, sentences) in [("What would be cut:", &answer.cuts), ("Left to decide:", &answer.next_steps)] {
+    for (heading, sentences) in [
+        ("What would be opened again:", &answer.openings),
+        ("What would be cut:", &answer.cuts),
+        ("Left to decide:", &answer.next_steps),
+    ] {
         if !sentences.is_empty() {
             paragraphs.push(format!("{heading}\n  {}", sentences.join("\n  ")));
         }

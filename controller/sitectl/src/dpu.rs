@@ -106,6 +106,9 @@ pub(crate) async fn run(command: DpuCommand, mut controller: Controller, format:
                 "accepting {dpu} replaces what it runs, which disconnects any tenant that the site does not know of"
             );
             let text = format!("{dpu} gets the site's configuration at its next request");
+            for effect in controller.dpu(&dpu).await?.unwrap_or_default().accept_effects {
+                crate::terminal::warn(&one_line(&effect));
+            }
             let dpu = confirmed(&mut controller, &dpu, consent, &effect).await?;
             controller.site.accept_dpu(AcceptDpuRequest { dpu }).await.map_err(failure)?;
             format.answer(&serde_json::json!({}), |_| text)
@@ -201,7 +204,11 @@ fn show(dpu: &DpuStatus, now: SystemTime) -> String {
         ("instance config", instance_config),
         ("health", health(dpu)),
     ]);
-    format!("{about}\n\n{}", software(std::slice::from_ref(dpu)))
+    let mut paragraphs = vec![about, software(std::slice::from_ref(dpu))];
+    if !dpu.accept_effects.is_empty() {
+        paragraphs.push(dpu.accept_effects.iter().map(|effect| one_line(effect)).collect::<Vec<_>>().join("\n"));
+    }
+    paragraphs.join("\n\n")
 }
 
 fn list(dpus: &[DpuStatus], primary_mark: &str, now: SystemTime) -> Listing {

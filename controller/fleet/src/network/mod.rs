@@ -1,6 +1,7 @@
 //! Networks, as pure functions of the records: which interfaces a request may have, each DPU's desired configuration,
 //! whether the DPUs run it, and who may reach whom.
 
+mod acceptance;
 mod admission;
 mod boot_access;
 mod changed_settings;
@@ -33,6 +34,7 @@ mod unworkable;
 mod vpc_dns;
 mod walls;
 
+pub use acceptance::changes_by_accepting;
 pub use admission::{
     DesiredInterface, InterfaceFault, desired_interfaces, missing_functions, requested_addresses, requested_prefixes,
     shared_vnis,

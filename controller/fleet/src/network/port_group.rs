@@ -68,6 +68,11 @@ impl<'a> PortGroup<'a> {
         Some(Self { group: groups.iter().find(|group| group.name == name)?, source, for_site_image })
     }
 
+    /// Returns a group that a DPU has reported, whose rules include those for the site's image.
+    pub(super) fn reported(group: &'a SecurityGroup) -> Self {
+        Self { group, source: forge::NetworkSecurityGroupSource::NsgSourceNone, for_site_image: Vec::new() }
+    }
+
     /// As the interface's DPU gets it.
     pub(super) fn on_the_wire(&self) -> forge::FlatInterfaceNetworkSecurityGroupConfig {
         forge::FlatInterfaceNetworkSecurityGroupConfig {
@@ -117,4 +122,42 @@ pub(super) fn wire_rule(rule: &SecurityRule) -> forge::ResolvedNetworkSecurityGr
         src_prefixes: vec![source],
         dst_prefixes: vec![destination],
     }
+}
+
+/// Reads a rule as [`wire_rule`] has written it. Returns `None` for any other.
+pub(super) fn rule_from_wire(wire: &forge::ResolvedNetworkSecurityGroupRule) -> Option<SecurityRule> {
+    use forge::{
+        NetworkSecurityGroupRuleAction as Action, NetworkSecurityGroupRuleDirection as Direction,
+        NetworkSecurityGroupRuleProtocol as Protocol,
+    };
+    let rule = wire.rule.as_ref()?;
+    let ([source], [destination]) = (wire.src_prefixes.as_slice(), wire.dst_prefixes.as_slice()) else { return None };
+    let ports = |first: Option<u32>, last: Option<u32>| u16::try_from(first?).ok().zip(u16::try_from(last?).ok());
+    Some(SecurityRule {
+        id: rule.id.clone().unwrap_or_default(),
+        direction: match rule.direction() {
+            Direction::NsgRuleDirectionIngress => TrafficDirection::Ingress,
+            Direction::NsgRuleDirectionEgress => TrafficDirection::Egress,
+            Direction::NsgRuleDirectionInvalid => return None,
+        },
+        action: match rule.action() {
+            Action::NsgRuleActionPermit => TrafficAction::Permit,
+            Action::NsgRuleActionDeny => TrafficAction::Deny,
+            Action::NsgRuleActionInvalid => return None,
+        },
+        protocol: match rule.protocol() {
+            Protocol::NsgRuleProtoAny => TrafficProtocol::Any,
+            Protocol::NsgRuleProtoIcmp => TrafficProtocol::Icmp,
+            Protocol::NsgRuleProtoIcmp6 => TrafficProtocol::Icmp6,
+            Protocol::NsgRuleProtoUdp => TrafficProtocol::Udp,
+            Protocol::NsgRuleProtoTcp => TrafficProtocol::Tcp,
+            Protocol::NsgRuleProtoInvalid => return None,
+        },
+        priority: rule.priority,
+        ipv6: rule.ipv6,
+        source: Some(source.parse().ok()?),
+        destination: Some(destination.parse().ok()?),
+        source_ports: ports(rule.src_port_start, rule.src_port_end),
+        destination_ports: ports(rule.dst_port_start, rule.dst_port_end),
+    })
 }

@@ -192,6 +192,19 @@ impl<'a> HostPort<'a> {
         Self { is_assumed_up: true, ..self }
     }
 
+    /// Returns the port with the group that its DPU has reported, in place of the desired one.
+    pub(super) fn with_reported_group(self, group: Option<&'a SecurityGroup>) -> Self {
+        Self { group: group.map(PortGroup::reported), ..self }
+    }
+
+    pub(super) fn interface(&self) -> &'a InstanceInterface {
+        self.interface
+    }
+
+    pub(super) fn is_stateful(&self) -> bool {
+        self.group.as_ref().is_some_and(|own| own.group.stateful_egress)
+    }
+
     /// Returns what the overrides and the port's group match.
     pub(super) fn rules(&self) -> impl Iterator<Item = Match> {
         let of_group = self.group.iter().flat_map(|own| own.for_site_image.iter().chain(&own.group.rules));
@@ -255,6 +268,12 @@ impl<'a> HostPort<'a> {
             }
             verdict => verdict.unwrap_or(walls),
         }
+    }
+
+    /// Returns what the overrides and the group do with a packet from the host, whatever the walls say.
+    pub(super) fn filtered_egress(&self, packet: &Packet) -> Verdict {
+        let open = || permit(Layer::Walls, format!("no rule restricts what {} sends", self.record.host.name));
+        self.narrowing(TrafficDirection::Egress, packet, false).unwrap_or_else(open)
     }
 
     /// What its access lists do with a packet to the host, which may be a reply on a connection that the host has opened.

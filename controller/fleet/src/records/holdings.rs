@@ -2,14 +2,17 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
-    net::IpAddr,
+    net::{IpAddr, Ipv4Addr},
 };
 
 use ipnet::IpNet;
 use proto::MachineId;
 use serde::{Deserialize, Serialize};
 
-use super::vpc::{Vpc, VpcPrefix};
+use super::{
+    SecurityGroup,
+    vpc::{Vpc, VpcPrefix},
+};
 
 /// One thing that a DPU uses.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -53,6 +56,28 @@ pub struct Holdings {
     pub of_peers: BTreeSet<Holding>,
     /// How it differs from the backup.
     pub since_backup: SinceBackup,
+    /// What its last report has said, if its agent can. The next report brings it back after a start.
+    #[serde(skip)]
+    pub enforced: Option<Enforced>,
+}
+
+/// The network that a DPU gives its tenant today.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+#[non_exhaustive]
+pub struct Enforced {
+    /// It routes these to its host.
+    pub public_addresses: BTreeSet<Ipv4Addr>,
+    /// Its tenant reaches these prefixes of peered VPCs.
+    pub(crate) peer_prefixes: BTreeSet<IpNet>,
+    /// An agent up to 0.5.0 does not report them.
+    pub(crate) filters: Option<Filters>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Filters {
+    pub(crate) is_quarantined: bool,
+    /// The map has the group of each interface, by its first address.
+    pub(crate) groups: BTreeMap<IpAddr, Option<SecurityGroup>>,
 }
 
 impl Holdings {

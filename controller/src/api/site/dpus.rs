@@ -12,8 +12,14 @@ impl SiteService {
         let is_meant = |dpu: &&Dpu| dpu.id.as_str() == id_or_name || dpu.name.eq_ignore_ascii_case(id_or_name);
         let record = site.find_by_dpu(id_or_name);
         let status =
-            record.and_then(|record| Some(summary::dpu(&self.ops, &record, record.dpus.iter().find(is_meant)?)));
+            record.and_then(|record| Some(self.dpu_in_full(site, &record, record.dpus.iter().find(is_meant)?)));
         status.ok_or_else(|| StoreError::missing("DPU", id_or_name.escape_default()).into())
+    }
+
+    /// Adds what would take too long for a list of all DPUs.
+    fn dpu_in_full(&self, site: &SiteCache, record: &HostRecord, dpu: &Dpu) -> site::DpuStatus {
+        let accept_effects = self.ops.accept_effects(site, record, dpu);
+        site::DpuStatus { accept_effects, ..summary::dpu(&self.ops, record, dpu) }
     }
 
     pub(super) async fn dpus(
@@ -26,7 +32,8 @@ impl SiteService {
         };
         if !request.host.is_empty() {
             let missing = || OpError::Store(StoreError::missing("host", request.host.escape_default()));
-            let dpus = of_host(&cache.find_one_machine(&request.host)?.ok_or_else(missing)?);
+            let record = cache.find_one_machine(&request.host)?.ok_or_else(missing)?;
+            let dpus = record.dpus.iter().map(|dpu| self.dpu_in_full(cache, &record, dpu)).collect();
             return Ok(site::ListDpusResponse { dpus, ..site::ListDpusResponse::default() });
         }
         let view = |record: &HostRecord| cache.current(&record.host.id).as_ref().map(of_host);

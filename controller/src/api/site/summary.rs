@@ -82,6 +82,7 @@ pub(super) fn dpu(ops: &app::ops::Operations, record: &HostRecord, dpu: &Dpu) ->
         running_fleet_config: ops.running_fleet_config_of(record, dpu),
         software: seen.and_then(|seen| seen.details.software.as_deref().cloned()),
         alerts: machine_alerts(record, &dpu.id, &dpu.name),
+        accept_effects: Vec::new(),
     }
 }
 

@@ -9,7 +9,7 @@
 use std::{collections::BTreeSet, net::IpAddr};
 
 use fleet::{
-    Dpu, Holding, Holdings, HoldingsTable, HostRecord, InstanceInterface, Observation, SinceBackup, Vpc,
+    Dpu, Enforced, Holding, Holdings, HoldingsTable, HostRecord, InstanceInterface, Observation, SinceBackup, Vpc,
     network::NetworkVersions,
 };
 use ipnet::IpNet;
@@ -69,6 +69,7 @@ impl ReportedUse<'_> {
         let stored = store.with_holdings(|table| table.of(dpu).cloned());
         let mut holdings = stored.clone().unwrap_or_default();
         self.add_to(&mut holdings);
+        holdings.enforced = self.holdings.map(Enforced::of);
         // Later versions of this database must not hide a change that was seen once.
         if holdings.since_backup != SinceBackup::OwnChanges {
             holdings.since_backup = since_backup;

@@ -4,7 +4,7 @@
 //! fencing    a DPU that is ahead of the database keeps what it runs
 //! holdings   what such a DPU uses goes to nobody else
 //! accept     an operator decides against what one DPU runs
-//! survey     where each DPU stands, and what an operator's decisions would cut
+//! survey     where each DPU stands, and what an operator's decisions would open and cut
 //! resume     the end of the pause
 //! ```
 

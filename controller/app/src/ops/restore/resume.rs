@@ -45,6 +45,7 @@ impl Operations {
             .ok_or_else(|| OpError::FailedPrecondition("the site is not paused".to_owned()))?;
         let site = self.store.cached().await?;
         let mut survey = self.survey_restore(&site, self.store.reports_are_fresh_after().unwrap_or(since)).await;
+        survey.openings.sort();
         survey.cuts.sort();
         let mut unconfirmed = survey.unconfirmed;
         let all = unconfirmed.len();
@@ -73,6 +74,7 @@ impl Operations {
             resumed,
             confirmed_dpus: survey.confirmed_dpus,
             rollout_dpus: u32::try_from(survey.rollout_dpus.len()).unwrap_or(u32::MAX),
+            openings: abridged(survey.openings),
             cuts: abridged(survey.cuts),
             next_steps: abridged(survey.next_steps),
             unconfirmed_dpus: u32::try_from(all).unwrap_or(u32::MAX),

@@ -1,6 +1,9 @@
-//! Finds out where each DPU stands towards a restored database, and what an operator's decisions would cut.
+//! Finds out where each DPU stands towards a restored database, and what an operator's decisions would open and cut.
 
-use fleet::{Dpu, HeldVersions, HostRecord, SiteCache, network::unconverged};
+use fleet::{
+    Dpu, HeldVersions, HostRecord, SiteCache,
+    network::{changes_by_accepting, unconverged},
+};
 use proto::{MachineId, site::UnconfirmedDpu};
 use types::Timestamp;
 
@@ -27,6 +30,7 @@ pub(super) struct Survey {
     pub(super) silent_hosts: Vec<MachineId>,
     /// The backup has these hosts on their way to their tenants.
     pub(super) lost_hand_overs: Vec<MachineId>,
+    pub(super) openings: Vec<String>,
     pub(super) cuts: Vec<String>,
     pub(super) next_steps: Vec<String>,
 }
@@ -67,13 +71,13 @@ impl Operations {
         for host in site.host_ids() {
             tokio::task::consume_budget().await;
             if let Some(record) = site.current(&host) {
-                self.survey_host(&mut survey, &record, fresh_after);
+                self.survey_host(&mut survey, site, &record, fresh_after);
             }
         }
         survey
     }
 
-    fn survey_host(&self, survey: &mut Survey, record: &HostRecord, fresh_after: Timestamp) {
+    fn survey_host(&self, survey: &mut Survey, site: &SiteCache, record: &HostRecord, fresh_after: Timestamp) {
         let host = &record.host;
         if !has_reported_since(record, fresh_after) {
             survey.silent_hosts.push(host.id.clone());
@@ -101,11 +105,50 @@ impl Operations {
                 survey.confirmed_dpus += 1;
             } else if let Some(why) = why_unconfirmed(record, dpu, fresh_after) {
                 survey.add_unconfirmed(&dpu.id, &dpu.name, &host.name, why);
-                survey.cuts.extend(held.map(|held| self.cut_by_accepting(record, dpu, &held)));
+                if let Some(held) = held {
+                    self.survey_acceptance(survey, site, record, dpu, &held);
+                }
             } else {
                 survey.confirmed_dpus += 1;
             }
         }
+    }
+
+    /// Returns what `sitectl dpu accept` would open and cut, which is nothing unless the DPU is fenced.
+    #[must_use]
+    pub fn accept_effects(&self, site: &SiteCache, record: &HostRecord, dpu: &Dpu) -> Vec<String> {
+        let mut survey = Survey::default();
+        if let Some(held) = record.numbers_of(&dpu.id).held {
+            self.survey_acceptance(&mut survey, site, record, dpu, &held);
+        }
+        [survey.openings, survey.cuts].concat()
+    }
+
+    fn survey_acceptance(
+        &self,
+        survey: &mut Survey,
+        site: &SiteCache,
+        record: &HostRecord,
+        dpu: &Dpu,
+        held: &HeldVersions,
+    ) {
+        survey.cuts.push(self.cut_by_accepting(record, dpu, held));
+        let command = format!("`dpu accept {}`", dpu.name);
+        let today = self.store.with_holdings(|table| table.of(&dpu.id)?.enforced.clone());
+        let served = record.observations.get(&dpu.id).and_then(|seen| seen.instance);
+        let Some(instance) = record.instance.as_ref().filter(|instance| Some(instance.id) == served) else {
+            let tenant = self.reported_tenant(&dpu.id).unwrap_or_else(|| "an unknown tenant".to_owned());
+            for address in today.into_iter().flat_map(|today| today.public_addresses) {
+                survey.cuts.push(format!("{command} cuts for {tenant}: the public address {address}"));
+            }
+            return;
+        };
+        let whom = format!("instance {} of {}", instance.id_and_name(), instance.tenant);
+        let Ok(config) = self.config_of(record) else { return };
+        let ways = changes_by_accepting(&config.network, record, dpu, &site.networks(), today.as_ref());
+        let sentence = |verb: &str, what: &str| types::one_line(&format!("{command} {verb} for {whom}: {what}"));
+        survey.openings.extend(ways.openings.iter().map(|what| sentence("OPENS", what)));
+        survey.cuts.extend(ways.losses.iter().map(|what| sentence("cuts", what)));
     }
 
     /// Says in one sentence what `sitectl dpu accept` does to a fenced DPU's host.
