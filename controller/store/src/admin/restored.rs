@@ -24,6 +24,8 @@ use crate::{
 const RESTORED: &str = "restored_at";
 /// Site note with the time of the newest network version in the backup, in microseconds.
 const NEWEST: &str = "restored_newest_version";
+/// The same for the networks of instances. Releases up to 0.5.0 did not write it.
+const NEWEST_OF_INSTANCES: &str = "restored_newest_instance_version";
 
 /// Unknown DPUs that are recorded.
 const MAX_UNKNOWN: usize = 1_000;
@@ -54,6 +56,8 @@ impl Tx {
         self.date_restored_reports(now).await?;
         let newest = self.hosts().await?.iter().map(|host| host.desired_network_version.micros()).max();
         self.put_site_note(NEWEST, &newest.unwrap_or_default().to_string()).await?;
+        let newest = self.instances().await?.iter().map(|instance| instance.desired_instance_version.micros()).max();
+        self.put_site_note(NEWEST_OF_INSTANCES, &newest.unwrap_or_default().to_string()).await?;
         self.put_site_note(LAST_RESTORE, &now.micros().to_string()).await
     }
 
@@ -96,6 +100,8 @@ impl Store {
     pub async fn load_pause(&self) -> Result<()> {
         let (mut tx, micros) = (self.read().await?, |note: Option<String>| note?.parse::<u64>().ok());
         self.pause.newest_version.store(micros(tx.site_note(NEWEST).await?).unwrap_or_default(), Ordering::Relaxed);
+        let of_instances = micros(tx.site_note(NEWEST_OF_INSTANCES).await?).unwrap_or(u64::MAX);
+        self.pause.newest_instance_version.store(of_instances, Ordering::Relaxed);
         self.pause.since.send_replace(micros(tx.site_note(RESTORED).await?).map(Timestamp::from_micros));
         self.load_holdings(&mut tx).await?;
         self.load_suspended_tokens(&mut tx).await?;
@@ -120,7 +126,19 @@ impl Store {
         let of_restore = self.last_restored_at().map(|restored| after_backup..restored.micros());
         let of_empty_start = self.undeclared_since().map(|start| 0..start.micros());
         of_restore.into_iter().chain(of_empty_start).any(|lost| lost.contains(&version.micros()))
-            && !self.pause.accepted.lock().unwrap_or_else(PoisonError::into_inner).contains(dpu)
+            && !self.is_accepted(dpu)
+    }
+
+    /// Whether a DPU runs a version of its instance's network from between the backup and the restore, and no operator has
+    /// accepted that. Its number alone does not show this once the restored site has made later versions.
+    pub fn is_lost_of_instance(&self, dpu: &MachineId, version: ConfigVersion) -> bool {
+        let is_after_backup = version.micros() > self.pause.newest_instance_version.load(Ordering::Relaxed);
+        let is_before_restore = self.last_restored_at().is_some_and(|restored| version.micros() < restored.micros());
+        is_after_backup && is_before_restore && !self.is_accepted(dpu)
+    }
+
+    fn is_accepted(&self, dpu: &MachineId) -> bool {
+        self.pause.accepted.lock().unwrap_or_else(PoisonError::into_inner).contains(dpu)
     }
 
     /// An operator lets a DPU leave what it runs.

@@ -19,6 +19,8 @@ pub(crate) struct Pause {
     pub(crate) since: watch::Sender<Option<Timestamp>>,
     /// See [`NEWEST`].
     pub(crate) newest_version: AtomicU64,
+    /// The same for the networks of instances.
+    pub(crate) newest_instance_version: AtomicU64,
     /// DPUs whose lost version an operator has accepted.
     pub(crate) accepted: Mutex<BTreeSet<MachineId>>,
     /// DPUs that have called during it, and that the site does not know.

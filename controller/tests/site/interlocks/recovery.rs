@@ -144,3 +144,26 @@ async fn no_later_report_hides_a_lost_tenants_system_from_an_acceptance() {
         assert!(site.record(1).await.host.quarantine.is_some());
     }
 }
+
+#[tokio::test]
+async fn later_versions_of_an_instances_network_do_not_hide_a_lost_one() {
+    let site = ManagedSite::start(2, "Ready").await;
+    let vpc = site.create_vpc().await;
+    let mut reports = Vec::new();
+    for n in 1..=2 {
+        site.create_instance(n, &vpc).await;
+        site.use_admin_network(&host(n), false).await;
+        reports.push(acknowledgement(&dpu(n, 0), &site.config(&dpu(n, 0)).await.unwrap()));
+    }
+    reports[0].instance_network_config_version = Some(format!("V2-T{}", Timestamp::now().micros()));
+    let site = restored_and_forced(site).await;
+    for source_check in [false, true, false, true] {
+        let request = site::SetVpcSourceCheckRequest { vpc: vpc.name.clone(), source_check };
+        site.operators.set_vpc_source_check(Request::new(request)).await.unwrap();
+    }
+    for report in reports {
+        site.report(report).await.unwrap();
+    }
+    assert!(site.config(&dpu(1, 0)).await.unwrap_err().message().contains("which this site never gave"));
+    site.config(&dpu(2, 0)).await.expect("it only runs the backup's version");
+}

@@ -38,7 +38,11 @@ impl RunningVersions {
             self.network.filter(|observed| is_foreign(*observed, desired) || is_lost(*observed));
         let of_instance = self.instance.zip(instance).filter(|((id, _), instance)| *id == instance.id);
         let observed_instance_version = of_instance
-            .filter(|((_, observed), instance)| is_foreign(*observed, instance.desired_instance_version))
+            .filter(|((_, observed), instance)| {
+                let desired = instance.desired_instance_version;
+                is_foreign(*observed, desired)
+                    || (*observed != desired && store.is_lost_of_instance(&dpu.id, *observed))
+            })
             .map(|((_, observed), _)| observed);
         let foreign = observed_network_version.is_some() || observed_instance_version.is_some();
         foreign.then_some(HeldVersions { observed_network_version, observed_instance_version, since: now })

@@ -113,20 +113,26 @@ impl ReportedUse<'_> {
         // A later version is that of a quarantine which the fenced DPU has got from this database.
         let is_before_restore = store.last_restored_at().is_some_and(|at| since.micros() < at.micros());
         let is_in_backup = (since == desired || is_earlier) && is_before_restore && !store.is_lost(&dpu.id, since);
-        if is_in_backup && self.serves_stored_instance(record, dpu) {
+        if is_in_backup && self.serves_stored_instance(store, record, dpu) {
             SinceBackup::OnlyRollouts
         } else {
             SinceBackup::OwnChanges
         }
     }
 
-    /// True if the DPU serves the instance that the database has for it in the same version, or none like the database.
-    fn serves_stored_instance(self, record: &HostRecord, dpu: &Dpu) -> bool {
+    /// True if the DPU serves the instance that the database has for it in a version that it knows, or none like the
+    /// database.
+    fn serves_stored_instance(self, store: &Store, record: &HostRecord, dpu: &Dpu) -> bool {
         let desired = NetworkVersions::desired(record, dpu).instance;
+        // An operator can have narrowed the instance's network since the restore.
+        let is_outdated = self.seen.observed_instance_version.zip(desired).is_some_and(|(runs, desired)| {
+            let is_since_restore = store.last_restored_at().is_some_and(|at| desired.micros() > at.micros());
+            is_since_restore && runs.number() < desired.number() && !store.is_lost_of_instance(&dpu.id, runs)
+        });
         match &record.instance {
             Some(instance) if desired.is_some() => {
                 self.seen.instance == Some(instance.id)
-                    && self.seen.observed_instance_version == desired
+                    && (self.seen.observed_instance_version == desired || is_outdated)
                     && self.seen.observed_instance_config_version.is_none_or(|runs| runs == instance.config_version)
             }
             _ => self.seen.instance.is_none(),
