@@ -163,6 +163,17 @@ impl Operations {
         Ok(self.changes(caller)?.begin().await?.with_error())
     }
 
+    /// Returns true if the site is paused, and the caller is an operator. The change then has to be one that brings the
+    /// backup closer to what DPUs enforce. Anybody else is refused during the pause.
+    pub(super) fn repairs_paused_site(&self, caller: &Caller) -> Result<bool, OpError> {
+        let is_operator = caller.tenant().is_none() && caller.require(Permission::Operate).is_ok();
+        match self.store.check_pause() {
+            Ok(()) => Ok(false),
+            Err(_) if is_operator => Ok(true),
+            Err(paused) => Err(paused.into()),
+        }
+    }
+
     /// Begins a change that takes access away. Neither a pause, nor a full disk, nor a tenant's budget refuses it.
     pub(super) async fn begin_urgent(&self, caller: &Caller, reserve: Reserve) -> Result<Change<'_>, OpError> {
         let mut tx = ChangeContext::new(&self.store, author_of_change(caller)?).with_dirty(&self.dirty).begin().await?;

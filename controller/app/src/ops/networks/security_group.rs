@@ -1,6 +1,9 @@
 //! Stores, finds and attaches security groups.
 
-use fleet::{SecurityGroup, network::parse_rules};
+use fleet::{
+    SecurityGroup,
+    network::{parse_rules, widening},
+};
 use proto::{ConfigVersion, site};
 use store::{StoreError, Tx};
 use types::Timestamp;
@@ -53,7 +56,8 @@ impl Operations {
         Ok((groups.into_iter().map(|group| shown(caller, group.clone())).collect(), next))
     }
 
-    /// Creates or replaces a group. The instances that have it get new versions.
+    /// Creates or replaces a group. The instances that have it get new versions. While the site is paused, an operator
+    /// can only narrow one.
     pub async fn put_security_group_detailed(
         &self,
         caller: &Caller,
@@ -69,7 +73,13 @@ impl Operations {
         let mut group = parse_group(request, &tenant, now)?;
         self.check_group_bounds(caller, &*self.store.cached().await?, &group)?;
         let precount = self.check_group_early(caller, &group, &sent_version)?;
-        let (mut tx, site) = self.begin_counting(caller).await?;
+        let is_repair = self.repairs_paused_site(caller)?;
+        let (mut tx, site) = if is_repair {
+            let site = self.cached().await?;
+            (self.begin_even_if_paused(caller).await?, site)
+        } else {
+            self.begin_counting(caller).await?
+        };
         self.check_group_bounds(caller, &site, &group)?;
         self.admit_tenant(&mut tx, caller, &group.tenant).await?;
         let mut known = group_of(&mut tx, &tenant, &group.name).await?;
@@ -82,6 +92,9 @@ impl Operations {
                 self.check_group_stays(&former.name)?;
             }
             known = None;
+        }
+        if is_repair {
+            check_narrows(known.as_ref(), &group)?;
         }
         match known {
             Some(known) if caller.only_creates() && former.is_none() => {
@@ -162,6 +175,16 @@ impl Operations {
             },
         );
         Ok(tx.commit_if_changed().await?)
+    }
+}
+
+/// Refuses a new group, and one that permits more than before.
+fn check_narrows(known: Option<&SecurityGroup>, group: &SecurityGroup) -> Result<(), OpError> {
+    match widening(known.ok_or(StoreError::Paused)?, group) {
+        Some(gained) => Err(OpError::FailedPrecondition(format!(
+            "the site is paused, so a group can only be narrowed until `sitectl resume`, and this one would permit {gained}"
+        ))),
+        None => Ok(()),
     }
 }
 

@@ -176,7 +176,8 @@ impl Operations {
         request: &site::PeerVpcsRequest,
     ) -> Result<(), DetailedError> {
         caller.require(Permission::ManageBelongings)?;
-        let mut tx = self.begin(caller).await?;
+        let is_repair = request.end && self.repairs_paused_site(caller)?;
+        let mut tx = if is_repair { self.begin_even_if_paused(caller).await? } else { self.begin(caller).await? };
         let one = &known_vpc(&mut tx, caller, &request.vpc).await?;
         let other = &named_peer(&mut tx, caller, one, request).await.map_err(|error| error.about("peer"))?;
         // A tenant can repeat its request. Operators' scripts rely on the refusal.
