@@ -56,6 +56,9 @@ pub struct Holdings {
     pub of_peers: BTreeSet<Holding>,
     /// How it differs from the backup.
     pub since_backup: SinceBackup,
+    /// The database has had these of its public addresses as its tenant's. Whoever deletes one has given it up.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub kept_addresses: BTreeSet<Ipv4Addr>,
     /// What its last report has said, if its agent can. The next report brings it back after a start.
     #[serde(skip)]
     pub enforced: Option<Enforced>,

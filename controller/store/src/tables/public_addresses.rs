@@ -45,6 +45,17 @@ impl Tx {
         Ok(())
     }
 
+    /// Stores the new name of an address.
+    pub async fn rename_public_address(&mut self, public: &PublicAddress) -> Result<()> {
+        sqlx::query("UPDATE public_addresses SET name = $1 WHERE address = $2")
+            .bind(&public.name)
+            .bind(public.address.to_string())
+            .execute(PUBLIC_ADDRESSES.changing(self, &public.tenant))
+            .await
+            .map_err(failed("naming a public address"))?;
+        Ok(())
+    }
+
     /// Removes an address, unless it is attached. Its former routes stay.
     pub async fn remove_public_address(&mut self, public: &PublicAddress) -> Result<()> {
         sqlx::query("DELETE FROM public_addresses WHERE address = $1 AND instance_id IS NULL")

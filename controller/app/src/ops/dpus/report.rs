@@ -78,6 +78,7 @@ impl Operations {
             let refusal = self.unknown_dpu(&observation.dpu, runs).await;
             if matches!(refusal, OpError::FailedPrecondition(_)) {
                 Box::pin(reported_use.note_unknown(&self.store)).await?;
+                Box::pin(self.keep_reported_addresses(&observation.dpu)).await?;
             }
             return Err(refusal);
         };
@@ -92,6 +93,9 @@ impl Operations {
         let ahead = runs.never_assigned(&self.store, dpu, record, now).or_else(|| fence_without_alert(record, dpu));
         let is_fenced = ahead.is_some() || record.numbers_of(&dpu.id).held.is_some();
         reported_use.note(&self.store, record, dpu, is_fenced).await?;
+        if is_fenced {
+            Box::pin(self.keep_reported_addresses(&dpu.id)).await?;
+        }
 
         let mut ended_routes = cache.former_routes.get(dpu.id.as_str());
         if !ended_routes.is_empty() && (is_fenced || !confirms_desired(record, dpu, &observation)) {

@@ -1,6 +1,6 @@
 //! Attaches, moves and detaches public addresses.
 
-use fleet::{Holding, Instance, PublicAddress, SiteCache, network::public_addresses};
+use fleet::{Instance, PublicAddress, SiteCache, network::public_addresses};
 use proto::tenants;
 use store::Tx;
 use types::Timestamp;
@@ -26,13 +26,16 @@ impl Operations {
     ) -> Result<tenants::PublicAddress, DetailedError> {
         caller.require(Permission::ManageBelongings)?;
         required_text("server", &request.server)?;
-        self.store.check_pause()?;
+        let is_repair = self.repairs_paused_site(caller)?;
         let (mut tx, cache) = self.changes(caller)?.begin_alone().await?;
         let mut public = find_address(&cache, caller, &request.tenant, &request.name)?;
         let server = named_server(&cache, caller, &public.tenant, &request.server)?;
         if public_addresses(&tx.host_record(&server.host).await?).contains(&public.address) {
             tx.confirm().await?;
             return Ok(Viewer::new(self, &cache, caller).show(&public));
+        }
+        if is_repair {
+            self.check_routed_today(&cache, &public, &server)?;
         }
         self.check_attachment(&mut tx, &public, &server).await?;
         tx.move_public_address(&public, Some(server.id), &caller.to_string(), Timestamp::now()).await?;
@@ -54,7 +57,7 @@ impl Operations {
         request: &tenants::PublicAddressRef,
     ) -> Result<tenants::PublicAddress, DetailedError> {
         caller.require(Permission::ManageBelongings)?;
-        self.store.check_pause()?;
+        self.repairs_paused_site(caller)?;
         let (mut tx, cache) = self.changes(caller)?.begin_alone().await?;
         let mut public = find_address(&cache, caller, &request.tenant, &request.name)?;
         if let Some(instance) = public.instance {
@@ -84,8 +87,7 @@ impl Operations {
             let why = format!("has {} public addresses, and can have no more", others.len());
             return Err(field_error(OpError::Exhausted, "server", why).because(Reason::LimitReached));
         }
-        let holding = Holding::Address(public.address.into());
-        if tx.with_holdings(|table| table.foreign_holders(holding, &public.tenant).next().is_some()) {
+        if self.other_tenant_of(public).is_some() {
             let why = "since a restore of the site's database, the address is in use elsewhere: ask an operator";
             return Err(OpError::FailedPrecondition(why.to_owned()).into());
         }

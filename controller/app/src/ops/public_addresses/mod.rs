@@ -15,10 +15,12 @@
 //!    former one, because an address is most often moved away from a dead server.
 //! 3. The store notes a former route, which only the DPU's own report ends, or an operator after the DPU is forgotten.
 //! 4. `view` shows the address as pending until then.
+//! 5. After a restore, `recovery` gives tenants the addresses back that their DPUs report.
 //!
 //! Each change has a transaction of its own, so the cache has all that came before it.
 
 mod attachment;
 mod lookup;
 mod ownership;
+mod recovery;
 mod view;

@@ -3,15 +3,16 @@
 use std::{
     collections::HashSet,
     net::{IpAddr, Ipv4Addr},
+    sync::Arc,
 };
 
 use fleet::{Holding, PublicAddress, SiteCache, network::PublicPools};
 use proto::tenants;
-use store::Tx;
+use store::{StoreError, Tx};
 use traffic::limits::MAX_LABEL;
 use types::Timestamp;
 
-use super::{lookup::find_address, view::Viewer};
+use super::{lookup::find_address, recovery::is_unnamed, view::Viewer};
 use crate::ops::{
     caller::{Caller, Permission},
     context::Operations,
@@ -23,7 +24,7 @@ use crate::ops::{
 };
 
 impl Operations {
-    /// Gives a tenant a public address within its quota.
+    /// Gives a tenant a public address within its quota. One that it has got back after a restore comes first.
     pub async fn create_public_address(
         &self,
         caller: &Caller,
@@ -33,13 +34,31 @@ impl Operations {
         let tenant = required_tenant("tenant", caller.tenant_for("tenant", &request.tenant)?)?;
         let name = &request.name;
         check_address_name(name)?;
-        self.store.check_pause()?;
+        let is_repair = self.repairs_paused_site(caller)?;
         let (mut tx, cache) = self.changes(caller)?.begin_alone().await?;
         check_tenant_exists(&cache, caller, &tenant)?;
         let tenant = tenant.as_str();
         let servers = self.rollouts.servers();
         let pool = chosen_pool(&servers.public_pools, &request.pool)?;
-        check_room(&cache, tenant, name)?;
+        let owned = cache.public_addresses.get(tenant);
+        check_name_is_free(&owned, name)?;
+        let waits_for_name = |public: &&Arc<PublicAddress>| {
+            is_unnamed(public)
+                && public.instance.is_none()
+                && servers.public_pools.pool_of(public.address) == Some(pool)
+        };
+        if let Some(unnamed) = owned.iter().find(waits_for_name) {
+            let mut public = PublicAddress::clone(unnamed);
+            public.name.clone_from(name);
+            tx.rename_public_address(&public).await?;
+            tx.describe_for(tenant, format!("named public address {} ({name}) of {tenant}", public.address));
+            tx.commit().await?;
+            return Ok(Viewer::new(self, &cache, caller).show(&public));
+        }
+        if is_repair {
+            return Err(StoreError::Paused.into());
+        }
+        check_quota(&cache, tenant, owned.len())?;
         let Some(address) = self.free_public_address(&tx, &cache, &servers.public_pools, pool, tenant) else {
             let why = format!("`{pool}` has no free address: ask an operator");
             return Err(field_error(OpError::Exhausted, "pool", why).because(Reason::LimitReached));
@@ -58,9 +77,12 @@ impl Operations {
         request: &tenants::PublicAddressRef,
     ) -> Result<(), DetailedError> {
         caller.require(Permission::ManageBelongings)?;
-        self.store.check_pause()?;
+        let is_repair = self.repairs_paused_site(caller)?;
         let (mut tx, cache) = self.changes(caller)?.begin_alone().await?;
         let public = find_address(&cache, caller, &request.tenant, &request.name)?;
+        if is_repair && self.other_tenant_of(&public).is_none() {
+            return Err(StoreError::Paused.into());
+        }
         let PublicAddress { address, name, tenant, .. } = &public;
         if public.instance.is_some() {
             let why = format!("public address `{name}` is attached to an instance: detach it first");
@@ -129,18 +151,21 @@ fn check_address_name(name: &str) -> Result<(), DetailedError> {
     Ok(())
 }
 
-/// Refuses a name that the tenant has used, and an address beyond its quota.
-fn check_room(cache: &SiteCache, tenant: &str, name: &str) -> Result<(), DetailedError> {
-    let owned = cache.public_addresses.get(tenant);
+/// Refuses a name that the tenant has used.
+fn check_name_is_free(owned: &[Arc<PublicAddress>], name: &str) -> Result<(), DetailedError> {
     if owned.iter().any(|public| public.name == name) {
         let why = format!("there is a public address `{name}` already");
         return Err(field_error(OpError::AlreadyExists, "name", why).because(Reason::NameTaken));
     }
+    Ok(())
+}
+
+/// Refuses one more address if the tenant has all that its quota allows.
+fn check_quota(cache: &SiteCache, tenant: &str, owned: usize) -> Result<(), DetailedError> {
     let quota = cache.tenants.get(tenant).pop().map_or(0, |tenant| tenant.public_address_quota);
-    if owned.len() >= quota as usize {
+    if owned >= quota as usize {
         let why = format!(
-            "tenant `{tenant}` may have {quota} public addresses, and has {}: an operator sets that quota",
-            owned.len()
+            "tenant `{tenant}` may have {quota} public addresses, and has {owned}: an operator sets that quota"
         );
         return Err(OpError::Exhausted(why).because(Reason::QuotaExceeded).into());
     }

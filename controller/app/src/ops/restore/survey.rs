@@ -67,6 +67,7 @@ impl Operations {
                 .next_steps
                 .push("InfiniBand has not been read, so its cuts are not known: see `sitectl ib status`".to_owned());
         }
+        survey.next_steps.extend(self.address_steps(site));
         // The hosts come last, because a long list loses its end.
         for host in site.host_ids() {
             tokio::task::consume_budget().await;
