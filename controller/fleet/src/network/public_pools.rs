@@ -42,6 +42,17 @@ impl PublicPools {
         self.0.get(pool).into_iter().flatten().flat_map(Ipv4Net::hosts)
     }
 
+    /// Returns those of `addresses` that a pool gives out, in their order.
+    pub fn addresses_among(&self, pool: &str, addresses: &[Ipv4Addr]) -> impl Iterator<Item = Ipv4Addr> {
+        let is_given_out = move |address: &Ipv4Addr| {
+            self.0.get(pool).into_iter().flatten().any(|prefix| {
+                let is_edge = *address == prefix.network() || *address == prefix.broadcast();
+                prefix.contains(address) && (prefix.prefix_len() >= 31 || !is_edge)
+            })
+        };
+        addresses.iter().copied().filter(is_given_out)
+    }
+
     /// Returns the name of the pool that has an address.
     #[must_use]
     pub fn pool_of(&self, address: Ipv4Addr) -> Option<&str> {

@@ -42,6 +42,11 @@ impl Tx {
             .execute(PUBLIC_ADDRESSES.changing(self, &public.tenant))
             .await
             .map_err(failed("adding a public address"))?;
+        sqlx::query("DELETE FROM freed_public_addresses WHERE address = $1")
+            .bind(public.address.to_string())
+            .execute(&mut *self.inner)
+            .await
+            .map_err(failed("adding a public address"))?;
         Ok(())
     }
 
@@ -63,7 +68,22 @@ impl Tx {
             .execute(PUBLIC_ADDRESSES.changing(self, &public.tenant))
             .await
             .map_err(failed("removing a public address"))?;
+        sqlx::query("INSERT INTO freed_public_addresses (address, freed_at) VALUES ($1, $2) ON CONFLICT DO NOTHING")
+            .bind(public.address.to_string())
+            .bind(micros(Timestamp::now()))
+            .execute(&mut *self.inner)
+            .await
+            .map_err(failed("removing a public address"))?;
         Ok(())
+    }
+
+    /// Returns the addresses that tenants have given back, beginning with the one that has been free for the longest time.
+    pub async fn freed_public_addresses(&mut self) -> Result<Vec<Ipv4Addr>> {
+        let rows = sqlx::query("SELECT address FROM freed_public_addresses ORDER BY freed_at, address")
+            .fetch_all(&mut *self.inner)
+            .await
+            .map_err(failed("reading freed public addresses"))?;
+        rows.iter().map(|row| Row(row).parsed("address")).collect()
     }
 
     /// Returns the addresses that are attached to an instance.

@@ -287,6 +287,20 @@ async fn reach_and_the_plan_know_the_clients_outside() {
     site.market.site.daemon.stop().await;
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_address_that_was_given_back_is_given_out_last() {
+    let pool = "  public_pools: {internet: [198.18.0.0/31, 198.18.0.9/32]}\n";
+    let Market { site, acme, operator, .. } = Market::with_pools(&Database::sqlite(), "", pool).await;
+    operator.must("PATCH tenants/acme", json!({ "public_address_quota": 3 })).await;
+    let take = async |name: &str| acme.must("POST public-addresses", json!({ "name": name })).await["address"].clone();
+    assert_eq!([take("a").await, take("b").await], ["198.18.0.0", "198.18.0.1"]);
+    for name in ["b", "a"] {
+        acme.must(&format!("DELETE public-addresses/{name}"), Value::Null).await;
+    }
+    assert_eq!([take("c").await, take("d").await, take("e").await], ["198.18.0.9", "198.18.0.1", "198.18.0.0"]);
+    site.daemon.stop().await;
+}
+
 #[test]
 fn a_pool_that_cannot_work_is_refused() {
     for (pools, fault) in [

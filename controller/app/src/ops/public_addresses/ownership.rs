@@ -59,7 +59,8 @@ impl Operations {
             return Err(StoreError::Paused.into());
         }
         check_quota(&cache, tenant, owned.len())?;
-        let Some(address) = self.free_public_address(&tx, &cache, &servers.public_pools, pool, tenant) else {
+        let freed = tx.freed_public_addresses().await?;
+        let Some(address) = self.free_public_address(&tx, &cache, &servers.public_pools, pool, tenant, &freed) else {
             let why = format!("`{pool}` has no free address: ask an operator");
             return Err(field_error(OpError::Exhausted, "pool", why).because(Reason::LimitReached));
         };
@@ -93,7 +94,8 @@ impl Operations {
         Ok(tx.commit().await?)
     }
 
-    /// Chooses an address that no other tenant's DPU may route, and that an open rollout keeps.
+    /// Chooses an address that no other tenant's DPU may route, and that an open rollout keeps. The `freed` ones
+    /// come last, because DNS records and other people's firewalls may still name them.
     fn free_public_address(
         &self,
         tx: &Tx,
@@ -101,6 +103,7 @@ impl Operations {
         pools: &PublicPools,
         pool: &str,
         tenant: &str,
+        freed: &[Ipv4Addr],
     ) -> Option<Ipv4Addr> {
         let mut taken: HashSet<Ipv4Addr> = cache.public_addresses.all().iter().map(|public| public.address).collect();
         let mut held_for_tenant = Vec::new();
@@ -132,11 +135,10 @@ impl Operations {
             return Some(address);
         }
         // The first free addresses are the likeliest to have been given out by a database that is lost.
-        if tx.may_have_lost_numbers() {
-            pools.addresses(pool).rfind(is_free)
-        } else {
-            pools.addresses(pool).find(is_free)
-        }
+        let used_before: HashSet<&Ipv4Addr> = freed.iter().collect();
+        let mut unused = pools.addresses(pool).filter(|address| is_free(address) && !used_before.contains(address));
+        let unused = if tx.may_have_lost_numbers() { unused.next_back() } else { unused.next() };
+        unused.or_else(|| pools.addresses_among(pool, freed).find(is_free))
     }
 }
 
