@@ -50,6 +50,11 @@ pub(crate) fn has_faulty_dpu(record: &HostRecord) -> bool {
     })
 }
 
+/// Returns true if a DPU's agent reports something that prevents anything, also while the DPU settles.
+pub(crate) fn reports_fault(record: &HostRecord, dpu: &Dpu) -> bool {
+    own_alerts(record, dpu).iter().any(|alert| alert.id != SETTLING_PROBE && !alert.classifications.is_empty())
+}
+
 /// Returns the alerts of a DPU's agent, or those of the report that replaces the agent's.
 fn own_alerts<'a>(record: &'a HostRecord, dpu: &Dpu) -> &'a [HealthAlert] {
     let reports = record.health.get(&dpu.id).map(Vec::as_slice).unwrap_or_default();

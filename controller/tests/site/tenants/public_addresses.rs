@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use tonic::transport::Channel;
 
 use super::{Client, Market, each};
-use crate::support::{DPUS, Database, acknowledgement, dpu, eventually, site_text};
+use crate::support::{DPUS, Database, acknowledgement, alert, dpu, eventually, site_text};
 
 on_each_database! {
     an_address_goes_to_another_tenant_only_after_its_end_is_confirmed,
@@ -63,7 +63,11 @@ impl PublicSite {
         ports.into_iter().flat_map(|port| port.public_addresses).collect()
     }
 
-    async fn report(&self, dpu: &MachineId, config: &forge::ManagedHostNetworkConfigResponse, is_able: bool) {
+    fn status(
+        dpu: &MachineId,
+        config: &forge::ManagedHostNetworkConfigResponse,
+        is_able: bool,
+    ) -> forge::DpuNetworkStatus {
         let mut status = acknowledgement(dpu, config);
         status.software = Some(forge::RunningSoftware {
             routes_public_bridged: is_able,
@@ -72,7 +76,11 @@ impl PublicSite {
             templates_sha256: config.software.clone().unwrap_or_default().templates_sha256,
             ..Default::default()
         });
-        self.forge.clone().record_dpu_network_status(status).await.unwrap();
+        status
+    }
+
+    async fn report(&self, dpu: &MachineId, config: &forge::ManagedHostNetworkConfigResponse, is_able: bool) {
+        self.forge.clone().record_dpu_network_status(Self::status(dpu, config, is_able)).await.unwrap();
     }
 
     async fn confirm(&self, host: usize) {
@@ -123,6 +131,11 @@ async fn an_address_goes_to_another_tenant_only_after_its_end_is_confirmed(datab
     assert_eq!(site.attach("web-1").await, "200");
     assert_eq!(site.state().await, "attached");
     assert_eq!(acme.get("servers/web-1").await["public_addresses"], json!([ADDRESS]));
+    let mut cut_off = PublicSite::status(&dpu(FIRST, 0), &site.config(&dpu(FIRST, 0)).await, true);
+    cut_off.dpu_health.as_mut().unwrap().alerts = vec![alert("BgpPeeringTor", "p0_if", &["PreventAllocations"])];
+    site.forge.clone().record_dpu_network_status(cut_off).await.unwrap();
+    assert_eq!(site.state().await, "pending");
+    site.confirm(FIRST).await;
 
     assert_eq!(site.attach("web-2").await, "200");
     assert!(site.routed_to(FIRST).await.is_empty());

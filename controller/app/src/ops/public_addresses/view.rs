@@ -1,17 +1,20 @@
 //! Shows a public address. Only what DPUs have confirmed counts as done, and a tenant is told no DPU's name.
 
-use std::{collections::HashMap, net::Ipv4Addr};
+use std::{collections::HashMap, net::Ipv4Addr, sync::Arc};
 
 use fleet::{
-    Holding, HostRecord, PublicAddress, SiteCache,
+    FormerRoute, Holding, HostRecord, PublicAddress, SiteCache,
     network::{PublicObstacle, public_addresses, public_dpu, public_port, unconverged},
 };
-use proto::{MachineId, tenants};
+use proto::tenants;
 use types::Timestamp;
 
 use crate::{
     ops::{caller::Caller, context::Operations},
-    status::dpu_health::silence_limit,
+    status::{
+        dpu_health::{reports_fault, silence_limit},
+        power::Power,
+    },
 };
 
 const UNCONFIRMED: &str = "the instance's network has not confirmed it yet";
@@ -27,14 +30,16 @@ pub(super) struct Viewer<'a> {
     ops: &'a Operations,
     cache: &'a SiteCache,
     caller: &'a Caller,
-    /// The map has one DPU for each address that has former routes.
-    former_dpus: HashMap<Ipv4Addr, MachineId>,
+    former_routes: HashMap<Ipv4Addr, Vec<Arc<FormerRoute>>>,
 }
 
 impl<'a> Viewer<'a> {
     pub(super) fn new(ops: &'a Operations, cache: &'a SiteCache, caller: &'a Caller) -> Self {
-        let former_dpus = cache.former_routes.all().iter().map(|route| (route.address, route.dpu.clone())).collect();
-        Self { ops, cache, caller, former_dpus }
+        let mut former_routes = HashMap::<_, Vec<_>>::new();
+        for route in cache.former_routes.all() {
+            former_routes.entry(route.address).or_default().push(route);
+        }
+        Self { ops, cache, caller, former_routes }
     }
 
     pub(super) fn show(&self, public: &PublicAddress) -> tenants::PublicAddress {
@@ -96,6 +101,9 @@ impl<'a> Viewer<'a> {
         if Timestamp::now().since(report.observed_at) > silence_limit(&self.ops.queries.rules().of(record)) {
             return pending("the instance's network does not report");
         }
+        if reports_fault(record, dpu) {
+            return pending("the instance's network reports a fault: ask an operator if this lasts");
+        }
         None
     }
 
@@ -109,11 +117,24 @@ impl<'a> Viewer<'a> {
         PublicObstacle::in_network(&config.network, instance, vpc).or_else(|| PublicObstacle::in_software(record, vpc))
     }
 
+    /// Returns true if an address has moved within its tenant, from a host that its BMC shows as off. That host's DPU drops
+    /// the route before it announces anything again. Until it has confirmed that, no other tenant gets the address.
+    fn has_left_stopped_server(&self, public: &PublicAddress, route: &FormerRoute) -> bool {
+        if public.instance.is_none() || route.tenant != public.tenant {
+            return false;
+        }
+        let Some(record) = self.cache.current(&route.dpu) else { return false };
+        let is_tenants = record.instance.as_ref().is_some_and(|instance| instance.tenant == public.tenant);
+        is_tenants && Power::of(&record, &self.ops.queries.rules().of(&record), Timestamp::now()) == Power::Off
+    }
+
     fn trouble_of_former_server(&self, public: &PublicAddress) -> Option<Trouble> {
         let address = public.address;
         let since_restore =
             || self.ops.store.with_holdings(|table| table.holders(Holding::Address(address.into())).next().cloned());
-        let id = self.former_dpus.get(&address).cloned().or_else(since_restore)?;
+        let mut routes = self.former_routes.get(&address).into_iter().flatten();
+        let awaited = routes.find(|route| !self.has_left_stopped_server(public, route));
+        let id = awaited.map(|route| route.dpu.clone()).or_else(since_restore)?;
         let record = self.cache.host_of_dpu(&id);
         let is_for_tenant = self.caller.tenant().is_some();
         let details = match record.as_ref().and_then(|record| record.dpu(&id)) {
