@@ -6,6 +6,7 @@ use super::query::{Query, endpoint};
 use crate::{
     hardware::HardwareSummary,
     ids::VpcId,
+    network::public_addresses,
     records::{Dpu, HostRecord},
 };
 
@@ -215,6 +216,9 @@ fn assigned_address(record: &HostRecord, address: IpAddr) -> Option<Match<'_>> {
         if [numbers.loopback, numbers.intercept_vtep].contains(&Some(address)) {
             return Some(Match::exact(Field::Loopback, address.to_string(), record.dpu(id)));
         }
+    }
+    if public_addresses(record).into_iter().any(|public| public == address) {
+        return Some(Match::exact(Field::InstanceAddress, address.to_string(), None));
     }
     let interface = record.instance.as_ref()?.all_interfaces().find(|interface| interface.uses(address))?;
     let (field, dpu) = if interface.vrf_loopback == Some(address) {

@@ -271,6 +271,8 @@ async fn reach_and_the_plan_know_the_clients_outside() {
     assert_eq!(site.attach("web-1").await, "200");
     let token = operator.must("POST tokens", json!({ "name": "ada", "role": "operator" })).await;
     let ada = Client { token: token["secret"].as_str().unwrap().to_owned(), ..acme.clone() };
+    let shown = site.market.sitectl(&ada, &format!("host show {ADDRESS}")).await.1;
+    assert!(shown.contains(&format!("host-{FIRST} ")), "{shown}");
     for (question, answer) in [
         ("198.19.100.7 web-1 --port tcp/22", "permitted: tcp from 198.19.100.7 port 49152 to 198.18.0.7 port 22"),
         ("198.19.100.7 198.18.0.7 --port tcp/80", "because no rule of security group `ssh"),
@@ -297,6 +299,10 @@ async fn reach_and_the_plan_know_the_clients_outside() {
         let other = if list == "outside_losses" { "outside_openings" } else { "outside_losses" };
         assert_eq!(plan[other], json!([]), "{rule}: {plan}");
     }
+
+    acme.must("POST public-addresses/front/detach", json!({})).await;
+    let shown = site.market.sitectl(&ada, &format!("host show {ADDRESS}")).await.1;
+    assert!(shown.contains("is the public address `front` of tenant `acme`, and is not attached"), "{shown}");
     site.market.site.daemon.stop().await;
 }
 

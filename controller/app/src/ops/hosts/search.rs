@@ -36,7 +36,7 @@ impl Operations {
         let matches: Vec<_> = ranking.hosts().filter_map(|record| match_to_proto(&cache, &query, record)).collect();
         let note = match matches.first() {
             Some(best) if best.exact => None,
-            _ => self.absent_host(caller, &query).await?,
+            _ => self.absent_host(caller, &query).await?.or_else(|| detached_address(&cache, &query)),
         };
         let host = ranking.identified().filter(|_| note.is_none()).map(|record| record.host.name.clone());
         Ok(site::SearchHostsResponse {
@@ -64,6 +64,16 @@ impl Operations {
         }
         Ok(self.deleted_host_error(query.text()).await.map(|error| error.to_string()))
     }
+}
+
+/// Explains a query that names a public address without an instance.
+fn detached_address(cache: &SiteCache, query: &Query) -> Option<String> {
+    let address = query.address()?;
+    let public = cache.public_addresses.all().into_iter().find(|public| public.address == address)?;
+    Some(format!(
+        "{address} is the public address `{}` of tenant `{}`, and is not attached",
+        public.name, public.tenant
+    ))
 }
 
 async fn rank(cache: &SiteCache, query: &Query, limit: usize) -> Ranking {
