@@ -28,12 +28,18 @@ const FILE_TIME_LAG: Duration = Duration::from_millis(20);
 
 impl Agent {
     /// After HBN has started, what ran before comes first: the target may be one that fails, or there may be none.
+    /// Only a public address that the controller has taken away does not come back: it would draw another server's traffic.
     pub(super) async fn restore_after_start(&mut self) {
         let has_started = !self.dpu.is_verified() && self.dpu.interfaces_recreated();
         // An intent that could not be stored may have been a cut-off.
         let Some(marker) = self.dpu.marker().filter(|_| has_started && self.desired.last().is_some()) else { return };
         if self.desired.target().is_some_and(|target| target.nvue == marker.nvue) {
             return;
+        }
+        if !marker.duties.quarantine
+            && let Some(former) = marker.versions.as_ref().and_then(|ran| self.desired.without_left_addresses(ran))
+        {
+            return self.restore_as(former).await;
         }
         let Some(blank) = self.desired.blank() else { return };
         if let Err(why) = restore(marker, &blank, &self.applied, &self.settings).await {
@@ -45,6 +51,15 @@ impl Agent {
         if self.desired.target().is_some() {
             await_sessions(&self.settings).await;
         }
+    }
+
+    async fn restore_as(&mut self, former: Target) {
+        if let Err(fault) = self.apply_in_any_form(former, false).await {
+            let why = self.desired.redacted(&fault.reason);
+            return tracing::warn!("the last good configuration cannot be brought back: {why}");
+        }
+        tracing::info!("the last good configuration runs again, without the public addresses that have left");
+        await_sessions(&self.settings).await;
     }
 
     /// Applies the target to the DPU, if it does not run yet and an attempt is due.

@@ -11,10 +11,7 @@ pub(super) fn with_former_rules(
         return None;
     }
     let within_new_walls = |mut former: FlatInterfaceConfig| {
-        // An address that has left may be routed to another server by now.
-        former
-            .public_addresses
-            .retain(|address| wanted.tenant_interfaces.iter().any(|new| new.public_addresses.contains(address)));
+        drop_left_addresses(&mut former, wanted);
         match wanted.tenant_interfaces.iter().find(|new| new.vpc_vni == former.vpc_vni) {
             Some(new) => FlatInterfaceConfig {
                 vpc_peer_prefixes: new.vpc_peer_prefixes.clone(),
@@ -47,4 +44,14 @@ pub(super) fn with_former_rules(
         instance: runs.instance,
         ..wanted.clone()
     })
+}
+
+/// Removes the public addresses that `wanted` lacks, which may be routed to another server by now. Returns true if the
+/// interface had any.
+pub(super) fn drop_left_addresses(former: &mut FlatInterfaceConfig, wanted: &ManagedHostNetworkConfigResponse) -> bool {
+    let had = former.public_addresses.len();
+    former
+        .public_addresses
+        .retain(|address| wanted.tenant_interfaces.iter().any(|new| new.public_addresses.contains(address)));
+    former.public_addresses.len() < had
 }

@@ -21,7 +21,7 @@ use crate::{
     state::{AppliedDir, Digest, Intent, IntentFile, Versions},
 };
 use consent::{CONSENT_FILE, RunningTemplates, summary};
-use former_rules::with_former_rules;
+use former_rules::{drop_left_addresses, with_former_rules};
 use render_guard::RenderGuard;
 use source::Source;
 pub(crate) use target::{Target, dhcp_digest};
@@ -354,10 +354,29 @@ impl Desired {
             let Intent::Config(runs) = IntentFile::of_running(&self.state_dir).read().ok()?? else { return None };
             let response = with_former_rules(intent.last()?, *runs)?;
             let former = self.target_of(&Intent::Config(Box::new(response)), &rendered.source).ok()?;
-            let (own, last) = former.versions.as_ref().zip(acknowledged)?;
-            (own.instance_id == last.instance_id && own.instance_network == last.instance_network).then_some(former)?
+            if !former.has_instance_of(acknowledged?) {
+                return None;
+            }
+            former
         };
         (other.nvue != rendered.target.nvue).then_some(other)
+    }
+
+    /// Returns the configuration that the DPU has `acknowledged` last, without the public addresses that have left it
+    /// since. Returns `None` if none has.
+    pub(crate) fn without_left_addresses(&self, acknowledged: &Versions) -> Option<Target> {
+        let wanted = self.last()?;
+        let Intent::Config(mut former) = IntentFile::of_running(&self.state_dir).read().ok()?? else { return None };
+        let mut has_lost_any = false;
+        for interface in &mut former.tenant_interfaces {
+            has_lost_any |= drop_left_addresses(interface, wanted);
+        }
+        if !has_lost_any {
+            return None;
+        }
+        self.target_of(&Intent::Config(former), self.source())
+            .ok()
+            .filter(|former| former.has_instance_of(acknowledged))
     }
 
     /// Stands for a configuration of which only the names of the DHCP server's files matter.

@@ -36,6 +36,14 @@ impl Target {
         self.nvue != marker.nvue && self.private_nvue() == former && self.dhcp == marker.dhcp
     }
 
+    /// Returns true if it has the same version of the same instance's network as `versions`.
+    pub(super) fn has_instance_of(&self, versions: &Versions) -> bool {
+        let is_same = |own: &Versions| {
+            own.instance_id == versions.instance_id && own.instance_network == versions.instance_network
+        };
+        self.versions.as_ref().is_some_and(is_same)
+    }
+
     fn private_nvue(&self) -> &Digest {
         self.private_nvue.as_ref().unwrap_or(&self.nvue)
     }

@@ -10,6 +10,7 @@ use tonic::Code;
 use crate::{
     answers::answer,
     sim::{Dpu, new_dpu},
+    tenants::rented,
 };
 
 /// Nobody answers at its route server.
@@ -82,6 +83,34 @@ async fn after_a_reboot_the_last_good_configuration_runs_and_stays() {
             agent.pass().await;
             assert!(dpu.runs(1) && dpu.served() == served, "{case}, pass {pass}: {:?}", dpu.status());
         }
+    }
+}
+
+#[tokio::test]
+async fn a_public_address_that_has_left_is_not_announced_after_a_reboot() {
+    const ADDRESS: &str = "203.0.113.7";
+    for fails in [false, true] {
+        let (controller, dpu) = new_dpu();
+        let mut moved = rented(1, &json!({ "network_security_group": { "id": "web" } }));
+        let mut before = moved.clone();
+        before.tenant_interfaces[0].public_addresses = vec![ADDRESS.to_owned()];
+        controller.wants(before);
+        dpu.agent().pass().await;
+        let is_routed =
+            || dpu.running().at(&["vrf", "default", "router", "static", &format!("{ADDRESS}/32")]).is_some();
+        assert!(is_routed());
+
+        moved.instance_network_config_version = "V2-T2".into();
+        if fails {
+            // The DPU then stays on what it has brought back.
+            has_no_such_route_server(&dpu);
+            moved.route_servers = vec!["192.0.2.55".into()];
+        }
+        controller.wants(moved);
+        reboot(&dpu);
+        dpu.agent().pass().await;
+        assert!(dpu.runs(1) && !is_routed(), "{fails}: {:?}", dpu.status());
+        assert_eq!(controller.last_report().instance_network_config_version() == "V2-T2", !fails);
     }
 }
 
