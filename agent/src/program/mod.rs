@@ -52,6 +52,8 @@ pub struct Program {
     /// Its start is still counted against it.
     is_starting: bool,
     probation: Option<Probation>,
+    /// This is not the first start that counts against the build.
+    has_crashed: bool,
     downloads: Retry<Digest>,
 }
 
@@ -96,11 +98,21 @@ impl Program {
 
     fn new(digest: Digest, installed: Digest, installed_path: PathBuf, settings: &Settings) -> Self {
         let downloads = Retry::new(settings.period.pass, settings.period.longest_backoff);
-        let current = Builds::read(&settings.state_dir).current;
+        let Builds { current, starts, .. } = Builds::read(&settings.state_dir);
         let is_new = current.is_some_and(|build| build.digest == digest && !build.is_proven(&settings.state_dir));
         let probation =
             if is_new { Some(Probation::new(settings.updates.probation, settings.updates.trial)) } else { None };
-        Self { digest, installed, installed_path, wanted: None, failed: None, is_starting: false, probation, downloads }
+        Self {
+            digest,
+            installed,
+            installed_path,
+            wanted: None,
+            failed: None,
+            is_starting: false,
+            probation,
+            has_crashed: starts > 1,
+            downloads,
+        }
     }
 
     /// Runs the current build with `exec`, or the one before it if that does not start. Returns if there is none.
@@ -193,6 +205,7 @@ impl Program {
             takes_agent: settings.updates.agent,
             is_installed: self.digest == self.installed,
             agent_error: self.failure().map(error).unwrap_or_default(),
+            has_crashed_on_probation: self.has_crashed && self.probation.is_some(),
             ..RunningSoftware::default()
         }
     }

@@ -112,6 +112,9 @@ pub(super) fn judge_dpu(
     {
         return DpuCondition::Failed(format!("{name} {}", running.controller_error));
     }
+    if software.as_ref().is_some_and(|running| running.has_crashed_on_probation) && target.agent != active.agent {
+        return DpuCondition::Doubtful(format!("{name} has had to start the new agent again during its probation"));
+    }
     if let Some(part) = software.and_then(|running| target.missing_software(&running)) {
         return DpuCondition::Doubtful(format!("{name} does not run its {part}"));
     }

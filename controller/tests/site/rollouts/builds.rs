@@ -52,6 +52,9 @@ async fn only_a_whole_build_is_rolled_out_and_only_to_dpus_that_take_it(database
     report(installed.clone()).await;
     assert!(report(installed.clone()).await.waiting[0].contains("does not run its agent"));
     let new = forge::RunningSoftware { agent_sha256: sha256.clone(), is_installed: false, ..installed };
+    let crashed = forge::RunningSoftware { has_crashed_on_probation: true, ..new.clone() };
+    report(crashed.clone()).await;
+    assert!(report(crashed).await.waiting[0].contains("start the new agent again"));
     report(new.clone()).await;
     assert_eq!(report(new).await.state, "done");
 }
