@@ -2,7 +2,7 @@
 
 use std::{
     future::poll_fn,
-    path::PathBuf,
+    path::{Path, PathBuf},
     pin::pin,
     rc::Rc,
     sync::{Arc, mpsc},
@@ -77,6 +77,12 @@ pub fn run_dpus(dpus: Vec<SimDpu>, controller: &str, stop: impl Future<Output = 
 }
 
 impl SimDpu {
+    /// Returns the file in a DPU's directory that stops its agent while it exists, as the loss of its host's power does.
+    #[must_use]
+    pub fn host_is_off(directory: &Path) -> PathBuf {
+        directory.join("host-is-off")
+    }
+
     async fn run(self, controller: String, turns: Rc<Semaphore>) -> Result<()> {
         let mut agent = Agent::new(self.settings(&controller)?)?;
         let (sender, calls) = mpsc::channel();
@@ -90,6 +96,9 @@ impl SimDpu {
         };
         loop {
             while environment.is_unknown && !self.is_listed(&channel).await {
+                sleep(self.interval).await;
+            }
+            while Self::host_is_off(&self.directory).exists() {
                 sleep(self.interval).await;
             }
             let turn = turns.acquire().await?;

@@ -160,6 +160,10 @@ impl Host {
         mac(Port::Host, self.machine.number)
     }
 
+    fn dpu_directory(&self, directory: &Path) -> PathBuf {
+        directory.join("dpus").join(self.dpu.id.as_str())
+    }
+
     /// While this file exists, the first uplink of its DPU is down.
     pub(super) fn uplink_down(&self, directory: &Path) -> PathBuf {
         directory.join(UPLINK_DOWN).join(&self.dpu.name)
@@ -197,6 +201,7 @@ impl Machines {
             machine.bmc.attach_host_with_tpm(machine.id.to_string(), controller, BOOT_TIME, POLL_INTERVAL, tpm.clone());
         }
         all.follow_fault_files(directory).context("cannot make the directories for faults")?;
+        all.stop_dpus_with_hosts(directory);
         Ok(all)
     }
 
@@ -232,6 +237,25 @@ impl Machines {
             }
         });
         Ok(())
+    }
+
+    /// Keeps each DPU from polling while its host is off, for as long as the runtime lasts.
+    fn stop_dpus_with_hosts(&self, directory: &Path) {
+        let watched =
+            |host: &Host| (host.machine.bmc.clone(), SimDpu::host_is_off(&host.dpu_directory(directory)), false);
+        let mut hosts: Vec<_> = self.all().map(watched).collect();
+        tokio::spawn(async move {
+            loop {
+                for (bmc, file, is_marked) in &mut hosts {
+                    if bmc.is_off() != *is_marked {
+                        let changed = if *is_marked { std::fs::remove_file(&file) } else { std::fs::write(&file, "") };
+                        // The directory is missing until the agent has started, and the next round tries again.
+                        *is_marked ^= changed.is_ok();
+                    }
+                }
+                tokio::time::sleep(POLL_INTERVAL).await;
+            }
+        });
     }
 
     async fn prepare(&self) -> Result<()> {
@@ -290,7 +314,7 @@ impl Machines {
             let is_tenants = place < 2;
             groups[if is_tenants { 0 } else { 1 + place % AGENT_THREADS }].push(SimDpu {
                 id: host.dpu.id.clone(),
-                directory: directory.join("dpus").join(host.dpu.id.as_str()),
+                directory: host.dpu_directory(directory),
                 uplink_down: host.uplink_down(directory),
                 interval: if is_tenants { POLL_INTERVAL } else { interval },
                 is_spare: place >= self.hosts.len(),

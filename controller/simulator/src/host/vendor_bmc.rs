@@ -18,6 +18,12 @@ pub struct VendorBmc {
 }
 
 impl VendorBmc {
+    /// Returns true if its system is switched off.
+    #[must_use]
+    pub fn is_off(&self) -> bool {
+        self.vendor.power_state() == super::vendor_power::Power::Off
+    }
+
     /// Vendors of hosts whose BMCs can be detected.
     pub const VENDORS: [&'static str; 8] =
         ["dell", "hpe", "lenovo", "lenovo-ami", "ami", "supermicro", "viking", "grace"];
