@@ -18,6 +18,14 @@ groups:
       runbook_url: file:///usr/share/doc/site-controller/docs/alerts.md#sitecontrollerdatabasenotwritable
       summary: The controller cannot write its database
       description: Nothing changes until the cause, e.g. a full disk, is gone. See the controller's log.
+  - alert: BootFilesMissing
+    expr: site_controller_boot_files_missing > 0
+    for: 5m
+    labels: {severity: critical}
+    annotations:
+      runbook_url: file:///usr/share/doc/site-controller/docs/alerts.md#bootfilesmissing
+      summary: Files are missing that machines boot or are installed from
+      description: Hosts cannot be wiped or installed, or DPUs cannot be installed. `check-config` names the files.
   - alert: DatabaseDiskLow
     expr: site_controller_disk_low == 1
     for: 1m

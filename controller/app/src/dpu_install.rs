@@ -59,14 +59,22 @@ impl DpuInstaller {
     /// # Errors
     /// With the key of the first setting that cannot be used.
     pub fn open(files: &DpuInstall, boot_url: &str, ca: &str, functions: VirtualFunctions) -> Result<Self, String> {
-        for (key, path, format) in [
-            ("bundle", &files.bundle, None),
-            ("hbn_image", &files.hbn_image, None),
-            ("hbn_configs", &files.hbn_configs, Some(("PK", "a zip archive"))),
-            ("agent_package", &files.agent_package, Some(("!<arch>", "a Debian package"))),
-        ] {
-            check_file(path, format).map_err(|error| unreadable(key, path, &error))?;
+        match unusable_downloads(files).into_iter().next() {
+            Some(fault) => Err(fault),
+            None => Self::open_without_downloads(files, boot_url, ca, functions),
         }
+    }
+
+    /// Works like [`Self::open`], but the large files need not be there yet. Ask [`Self::missing`] before each use.
+    ///
+    /// # Errors
+    /// With the key of the first setting that cannot be used.
+    pub fn open_without_downloads(
+        files: &DpuInstall,
+        boot_url: &str,
+        ca: &str,
+        functions: VirtualFunctions,
+    ) -> Result<Self, String> {
         let invalid = |error| format!("dpu_install.templates: {error}");
         let Sources { mut texts, ignored } =
             Sources::read(&[BF_CFG, SCRIPT, UNIT], files.templates.as_deref(), MAX_BYTES).map_err(invalid)?;
@@ -90,6 +98,12 @@ impl DpuInstaller {
         let trial = Installation { name: "dpu", machine_id: "id", id: "id", token: "token" };
         installer.bf_cfg(&trial, Timestamp::now()).map_err(|error| format!("dpu_install: {error}"))?;
         Ok(installer)
+    }
+
+    /// Returns a sentence for each of the large files that cannot be used now. It blocks.
+    #[must_use]
+    pub fn missing(&self) -> Vec<String> {
+        unusable_downloads(&self.files)
     }
 
     /// A warning for each file in `dpu_install.templates` that replaces no template.
@@ -158,6 +172,21 @@ impl DpuInstaller {
 fn add_filters(templates: &mut Environment<'static>) {
     templates.add_filter("base64", |text: &str| BASE64.encode(text.as_bytes()));
     templates.add_filter("shell", |text: &str| format!("'{}'", text.replace('\'', r"'\''")));
+}
+
+fn unusable_downloads(files: &DpuInstall) -> Vec<String> {
+    let mut faults = Vec::new();
+    for (key, path, format) in [
+        ("bundle", &files.bundle, None),
+        ("hbn_image", &files.hbn_image, None),
+        ("hbn_configs", &files.hbn_configs, Some(("PK", "a zip archive"))),
+        ("agent_package", &files.agent_package, Some(("!<arch>", "a Debian package"))),
+    ] {
+        if let Err(error) = check_file(path, format) {
+            faults.push(unreadable(key, path, &error));
+        }
+    }
+    faults
 }
 
 /// Refuses what a failed download leaves, and a file that does not begin as its `format` does.

@@ -81,8 +81,11 @@ async fn bundle(
     }
 }
 
-/// The bundle's length and content.
+/// Returns the bundle's length and content. The bundle erases its DPU, so all that the DPU needs next has to be there too.
 async fn open(installer: &DpuInstaller) -> Result<(u64, Body), OpError> {
+    if let Some(fault) = installer.missing().into_iter().next() {
+        return Err(OpError::Unavailable(fault));
+    }
     let served: Result<_, Infallible> = ServeFile::new(installer.bundle()).oneshot(Request::new(Body::empty())).await;
     let Ok(file) = served;
     let length = file.headers().get(CONTENT_LENGTH).and_then(|length| length.to_str().ok()?.parse().ok());

@@ -22,14 +22,23 @@ const NEEDED: [&str; 3] = ["ipxe.efi", "vmlinuz", "initrd.img"];
 pub(crate) struct BootFiles(PathBuf);
 
 impl BootFiles {
-    /// Fails if the directory cannot be read.
-    pub(crate) fn open(directory: &Path) -> io::Result<Self> {
-        fs::read_dir(directory).map(|_| Self(directory.to_owned()))
+    /// The directory need not exist yet.
+    pub(crate) fn new(directory: &Path) -> Self {
+        Self(directory.to_owned())
+    }
+
+    /// Returns a sentence for each of these programs of validation that hosts would not get.
+    pub(super) fn missing_programs(&self, names: &[String]) -> Vec<String> {
+        let missing = |name: &String| {
+            let error = self.resolve(name).err()?;
+            Some(format!("`validation` names `{name}`, which is not in `boot.directory`: {error}"))
+        };
+        names.iter().filter_map(missing).collect()
     }
 
     /// The files that hosts need and would not get, each with the cause. An architecture without a directory is not
     /// used, unless none has one.
-    pub(crate) fn missing(&self) -> Vec<String> {
+    pub(super) fn missing(&self) -> Vec<String> {
         let mut used: Vec<_> = ARCHITECTURES.into_iter().filter(|name| self.0.join(name).exists()).collect();
         if used.is_empty() {
             used.push("x86_64");

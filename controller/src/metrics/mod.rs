@@ -32,7 +32,7 @@ use prometheus_client::{
 use store::{Result, Store};
 use types::Timestamp;
 
-use crate::{api::forge::Notifier, priority::Lanes};
+use crate::{api::forge::Notifier, boot::NeededFiles, priority::Lanes};
 
 pub(crate) use boot::BootMetrics;
 pub(crate) use calls::Calls;
@@ -74,6 +74,8 @@ pub(crate) struct Sources {
     pub(crate) lanes: Arc<Lanes>,
     pub(crate) capacity: Capacity,
     pub(crate) boot: BootMetrics,
+    /// `None` without a boot service.
+    pub(crate) boot_files: Option<NeededFiles>,
     pub(crate) drivers: DriverBoard,
     pub(crate) growth: app::retention::GrowthWatch,
     pub(crate) management: app::management::ManagementNetwork,
@@ -172,6 +174,12 @@ async fn open_site(registry: &mut Registry, sources: &Sources) -> Result<()> {
     let help = "Changes that wait for their turn at the database";
     registry.register("database_writers_queued", help, gauge(store.queued_writers() as u64));
     sources.boot.register(registry);
+    let needed = sources.boot_files.clone();
+    // The files may be on a network file system.
+    if let Ok(missing) = tokio::task::spawn_blocking(move || needed.map_or(0, |needed| needed.missing().len())).await {
+        let help = "Files that are needed to boot, validate or install machines, and are missing or unusable";
+        registry.register("boot_files_missing", help, gauge(missing as u64));
+    }
     if let Some(notifier) = &sources.notifier {
         notifier.register(registry);
     }

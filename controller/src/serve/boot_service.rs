@@ -1,9 +1,9 @@
 //! Sets up the boot service from the configuration, checks it, and starts its driver `boot`.
 
-use std::{path::Path, sync::Arc};
+use std::{io, path::Path, sync::Arc};
 
 use app::{
-    Site,
+    Site, SiteFile,
     boot::{BootService, GrpcServer},
     dpu_install::DpuInstaller,
     drivers::Runner,
@@ -12,6 +12,7 @@ use fleet::{Boot, Config, network::SiteNetwork};
 use rustls::pki_types::{CertificateDer, pem::PemObject as _};
 use tokio::{net::TcpListener, runtime::Handle};
 use tracing::{info, warn};
+use types::validation::TestKind;
 use x509_cert::{
     Certificate,
     der::{Decode as _, EncodePem as _, pem::LineEnding},
@@ -24,15 +25,14 @@ use super::{
     sockets::{listen, local},
 };
 use crate::{
-    boot::{BootFiles, BootState, dpu_router, installer_router, router, serve_boot},
+    boot::{BootFiles, BootState, NeededFiles, dpu_router, installer_router, router, serve_boot},
     metrics::BootMetrics,
 };
 
 /// A boot service that listens, but does not answer yet.
 pub(super) struct BootServer {
     listener: TcpListener,
-    files: BootFiles,
-    installer: Option<Arc<DpuInstaller>>,
+    pub(super) needed: NeededFiles,
     pub(super) service: Arc<BootService>,
 }
 
@@ -41,18 +41,19 @@ impl BootServer {
     pub(super) async fn listen(config: &Config, site: &Site, grpc_port: u16) -> Result<Option<Self>, ServeError> {
         let Some(settings) = &config.boot else { return Ok(None) };
         let network = site.network().map(Arc::as_ref);
-        let (service, files, installer) = open(config, settings, network, grpc_port)?;
-        for warning in warnings(config, settings, (&service, &files, installer.as_ref()), network) {
+        let (service, mut needed) = open(config, settings, network, grpc_port)?;
+        needed.programs = validation_programs(site.switches());
+        for warning in warnings(config, settings, &service, &needed, network) {
             warn!("{warning}");
         }
         let listener = listen(settings.listen).await?;
         info!(address = %local(&listener, settings.listen)?, url = service.url(), "hosts boot from here");
-        Ok(Some(Self { listener, files, installer: installer.map(Arc::new), service: Arc::new(service) }))
+        Ok(Some(Self { listener, needed, service: Arc::new(service) }))
     }
 
     /// Answers for a site that has this service.
     pub(super) fn start(self, runner: &mut Runner, site: &Site, metrics: BootMetrics) {
-        let Self { listener, files, installer, service } = self;
+        let Self { listener, needed: NeededFiles { boot: files, installer, .. }, service } = self;
         let state = BootState {
             ops: site.operations(),
             service,
@@ -69,19 +70,24 @@ impl BootServer {
     }
 }
 
-/// Refuses files that the service cannot start with. A standby must not find that out only when it is needed.
+/// Refuses settings and templates that the service cannot start with. A standby must not find that out only when it is needed.
 pub(super) fn check_files(config: &Config) -> Result<(), ServeError> {
     config.boot.as_ref().map(|settings| open(config, settings, None, config.listen.port())).transpose().map(drop)
 }
 
 /// What `check-config` says about `[boot]`.
-pub(super) fn check(config: &Config, network: Option<&SiteNetwork>) -> Vec<Checked> {
+pub(super) fn check(config: &Config, file: Option<&SiteFile>) -> Vec<Checked> {
+    let network = file.and_then(|file| file.network.as_ref());
     let Some(settings) = &config.boot else { return Vec::new() };
     match open(config, settings, network, config.listen.port()) {
-        Ok((service, files, installer)) => {
+        Ok((service, mut needed)) => {
+            let mut described = rules::Site::default();
+            file.inspect(|file| file.describe_to(&mut described));
+            needed.programs = validation_programs(&described);
             let fine = format!("hosts boot from {}, and images call {}", service.url(), service.controller_url());
-            let warnings = warnings(config, settings, (&service, &files, installer.as_ref()), network);
-            let dpus = installer.map(|installer| format!("DPUs are installed from {}", installer.bundle().display()));
+            let warnings = warnings(config, settings, &service, &needed, network);
+            let dpus =
+                needed.installer.map(|installer| format!("DPUs are installed from {}", installer.bundle().display()));
             [fine]
                 .into_iter()
                 .chain(dpus)
@@ -105,8 +111,7 @@ fn open(
     settings: &Boot,
     network: Option<&SiteNetwork>,
     port: u16,
-) -> Result<(BootService, BootFiles, Option<DpuInstaller>), ServeError> {
-    let files = BootFiles::open(&settings.directory).map_err(|error| file_error(&settings.directory, &error))?;
+) -> Result<(BootService, NeededFiles), ServeError> {
     check_no_secrets(config, &settings.directory)?;
     if let Some(conflict) = network.and_then(network_conflict) {
         return Err(ServeError::Boot(conflict));
@@ -115,15 +120,31 @@ fn open(
     let ca_pem = settings.ca.as_deref().or(client_ca).map(certificates_in).transpose()?;
     let server = GrpcServer { port, ca_pem, needs_certificates: client_ca.is_some() };
     let service = BootService::new(settings, server).map_err(|error| ServeError::Boot(error.to_string()))?;
-    let (ca, functions) =
-        (service.ca_pem().unwrap_or_default(), config.instances.virtual_functions.unwrap_or_default());
-    let installer = config.dpu_install.as_ref().map(|files| DpuInstaller::open(files, service.url(), ca, functions));
-    Ok((service, files, installer.transpose().map_err(ServeError::Boot)?))
+    let ca = service.ca_pem().unwrap_or_default();
+    let functions = config.instances.virtual_functions.unwrap_or_default();
+    let installer = config
+        .dpu_install
+        .as_ref()
+        .map(|files| DpuInstaller::open_without_downloads(files, service.url(), ca, functions));
+    let installer = installer.transpose().map_err(ServeError::Boot)?.map(Arc::new);
+    Ok((service, NeededFiles { boot: BootFiles::new(&settings.directory), programs: Vec::new(), installer }))
+}
+
+/// Returns the files of `boot.directory` that a site's validation runs.
+pub(super) fn validation_programs(site: &rules::Site) -> Vec<String> {
+    let tests = site.tests.iter().flat_map(|tests| tests.iter());
+    tests
+        .filter_map(|test| if let TestKind::Program(file, _) = &test.kind { Some(file.to_string()) } else { None })
+        .collect()
 }
 
 /// Refuses a directory that would publish a key, a password or the database.
 fn check_no_secrets(config: &Config, directory: &Path) -> Result<(), ServeError> {
-    let root = directory.canonicalize().map_err(|error| file_error(directory, &error))?;
+    let root = match directory.canonicalize() {
+        Ok(root) => root,
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
+        Err(error) => return Err(file_error(directory, &error)),
+    };
     let secrets = [
         config.tls.as_ref().map(|tls| tls.key.as_path()),
         config.issuer.as_ref().map(|issuer| issuer.key.as_path()),
@@ -150,11 +171,13 @@ fn check_no_secrets(config: &Config, directory: &Path) -> Result<(), ServeError>
 fn warnings(
     config: &Config,
     settings: &Boot,
-    (service, files, installer): (&BootService, &BootFiles, Option<&DpuInstaller>),
+    service: &BootService,
+    needed: &NeededFiles,
     network: Option<&SiteNetwork>,
 ) -> Vec<String> {
-    let mut warnings = files.missing();
-    warnings.extend(service.template_warnings().chain(installer.into_iter().flat_map(DpuInstaller::template_warnings)));
+    let mut warnings = needed.missing();
+    warnings.extend(service.template_warnings());
+    warnings.extend(needed.installer.iter().flat_map(|installer| installer.template_warnings()));
     let (server, port) = (settings.url.address(), settings.listen.port());
     if port != 0 && port != settings.url.port() {
         warnings.push(format!("boot.url names port {}, and boot.listen port {port}", settings.url.port()));

@@ -90,7 +90,11 @@ pub(super) async fn check_with(
         found.push(("site_file", Checked::Warning(warning)));
     }
     let network = file.flatten().and_then(|file| file.network.as_ref());
-    found.extend(boot_service::check(config, network).into_iter().map(|checked| ("boot", checked)));
+    found.extend(
+        boot_service::check(config, file.flatten().map(|input| &input.file))
+            .into_iter()
+            .map(|checked| ("boot", checked)),
+    );
     let servers = file.flatten().map(|file| file.servers.clone()).unwrap_or_default();
     found.extend(fit::check(config, &servers));
     let of_addresses = check_addresses::check(config, &servers, network, ThisMachine::read().as_ref());

@@ -19,11 +19,10 @@ use fleet::{
 };
 use store::{Author, Store};
 use tracing::{info, warn};
-use types::validation::TestKind;
 use types::{Timestamp, infiniband::FabricSettings};
 
 use super::{
-    boot_routes,
+    boot_routes, boot_service,
     checked::Checked,
     error::ServeError,
     fit,
@@ -288,14 +287,14 @@ fn warn_of_exposed_vpcs(site: &SiteNetwork, networks: &Networks) {
 
 /// Refuses what a discovery image would get from a boot service that the site does not have.
 fn check_needs_of_images(config: &Config, site: &rules::Site) -> Result<(), ServeError> {
-    let is_served = |file: &str| config.boot.as_ref().is_some_and(|boot| boot.directory.join(file).is_file());
-    let missing = site.tests.iter().flat_map(|tests| tests.iter()).find_map(|test| match &test.kind {
-        TestKind::Program(file, _) if !is_served(file) => {
-            Some(format!("`validation` names `{file}`, which is not in `boot.directory`"))
-        }
-        _ => None,
-    });
-    let fault =
-        missing.or((site.measured_boot && config.boot.is_none()).then(|| "`attestation` needs [boot]".to_owned()));
-    fault.map_or(Ok(()), |fault| Err(ServeError::BootFiles(fault)))
+    if config.boot.is_some() {
+        return Ok(());
+    }
+    if let Some(file) = boot_service::validation_programs(site).first() {
+        return Err(ServeError::BootFiles(format!("`validation` names the program `{file}`, which needs [boot]")));
+    }
+    if site.measured_boot {
+        return Err(ServeError::BootFiles("`attestation` needs [boot]".to_owned()));
+    }
+    Ok(())
 }

@@ -121,6 +121,7 @@ impl Built {
             lanes: Arc::clone(&process.lanes),
             capacity: Capacity::of(site.operations()),
             boot: self.boot_metrics.clone(),
+            boot_files: self.boot.as_ref().map(|boot| boot.needed.clone()),
             drivers: process.runner.board().clone(),
             growth: site.operations().growth().clone(),
             management: site.management().clone(),

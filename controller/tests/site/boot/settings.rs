@@ -115,7 +115,7 @@ async fn the_check_names_files_that_cannot_install_a_dpu() {
 async fn the_check_names_missing_files_and_invalid_templates() {
     let home = testbed::test_dir();
     let dir = home.path();
-    assert!(checked(dir, "").await.starts_with("error: cannot use boot: "));
+    assert!(checked(dir, "").await.starts_with("warning: hosts cannot boot without boot/x86_64/ipxe.efi: "));
 
     write_files(dir);
     fs::remove_file(dir.join("boot/x86_64/initrd.img")).unwrap();
