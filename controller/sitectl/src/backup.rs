@@ -8,6 +8,7 @@ use proto::site::{ResumeSiteRequest, ResumeSiteResponse, UnconfirmedDpu};
 use store::{BackupError, Copied, back_up, back_up_logins, restore, restore_external, restore_logins};
 
 use crate::{
+    also_keep::{Kept, also_keep, describe},
     connect::{Controller, ControllerArgs, myself},
     failure::Failure,
     output::{Format, clock, table},
@@ -26,13 +27,15 @@ struct ConfigFile {
 }
 
 impl ConfigFile {
-    /// Reads it. With both a development site and an installed one, the operator has to choose.
-    async fn read(&self, controller: &ControllerArgs) -> Result<Config, Failure> {
+    /// Reads it, and returns it with its path. With both a development site and an installed one, the operator has to choose.
+    async fn read(&self, controller: &ControllerArgs) -> Result<(Config, PathBuf), Failure> {
         if let Some(path) = &self.config {
-            return read_config(path);
+            return Ok((read_config(path)?, path.clone()));
         }
         let installed = Path::new(INSTALLED_CONFIG);
-        let Some(directory) = controller.development_directory().await else { return read_config(installed) };
+        let Some(directory) = controller.development_directory().await else {
+            return Ok((read_config(installed)?, installed.to_owned()));
+        };
         let path = directory.join("site-controller.toml");
         if installed.exists() {
             let path = path.display();
@@ -41,7 +44,8 @@ impl ConfigFile {
             )));
         }
         // Not `read_config`: a development site ignores the database of the environment.
-        Config::read(&path).map_err(|error| Failure::Usage(format!("the development site: {error}")))
+        let config = Config::read(&path).map_err(|error| Failure::Usage(format!("the development site: {error}")))?;
+        Ok((config, path))
     }
 }
 
@@ -126,6 +130,14 @@ fn confirm_if_verb(directory: &Path) -> Result<(), Failure> {
     terminal::confirm(&warning, &word)
 }
 
+/// What `backup create` has done, and what it leaves to its user.
+#[derive(serde::Serialize)]
+struct Backup {
+    #[serde(flatten)]
+    copied: Copied,
+    also_keep: Vec<Kept>,
+}
+
 pub(crate) async fn run_backup(
     args: BackupArgs,
     controller: &ControllerArgs,
@@ -139,19 +151,20 @@ pub(crate) async fn run_backup(
         }
         _ => return Err(Failure::Usage("give one directory: `sitectl backup create DIRECTORY`".to_owned())),
     };
-    let config = args.site.read(controller).await?;
-    if args.external {
-        let copied = back_up_logins(&config, &directory).await.map_err(refused)?;
-        return format.answer(&copied, |copied| {
-            let what =
-                if copied.logins { "the passwords of BMCs: keep it secret" } else { "nothing: there are no logins" };
-            format!("{} has {what}", directory.display())
-        });
-    }
-    let copied = back_up(&config, &directory).await.map_err(refused)?;
-    format.answer(&copied, |Copied { hosts, logins, .. }| {
-        let secret = if *logins { ", and the passwords of their BMCs: keep it secret" } else { "" };
-        format!("{} has the database with {hosts} hosts{secret}", directory.display())
+    let (config, file) = args.site.read(controller).await?;
+    let copied =
+        if args.external { back_up_logins(&config, &directory).await } else { back_up(&config, &directory).await };
+    let backup = Backup { copied: copied.map_err(refused)?, also_keep: also_keep(&config, &file) };
+    format.answer(&backup, |Backup { copied: Copied { hosts, logins, .. }, also_keep }| {
+        let what = match (args.external, logins) {
+            (true, true) => "the passwords of BMCs: keep it secret".to_owned(),
+            (true, false) => "nothing: there are no logins".to_owned(),
+            (false, true) => {
+                format!("the database with {hosts} hosts, and the passwords of their BMCs: keep it secret")
+            }
+            (false, false) => format!("the database with {hosts} hosts"),
+        };
+        format!("{} has {what}\n{}", directory.display(), describe(also_keep))
     })
 }
 
@@ -160,7 +173,8 @@ pub(crate) async fn run_restore(
     controller: &ControllerArgs,
     format: Format,
 ) -> Result<String, Failure> {
-    let config = Config { accept_lost_logins: args.accept_lost_logins, ..args.site.read(controller).await? };
+    let (config, _) = args.site.read(controller).await?;
+    let config = Config { accept_lost_logins: args.accept_lost_logins, ..config };
     let (who, reason) = (myself(), controller.why.as_deref().unwrap_or_default());
     if config.require_reason {
         crate::events::check_reason(Some(reason))?;

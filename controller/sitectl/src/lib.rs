@@ -5,6 +5,7 @@
 mod active_rules;
 mod address;
 mod alert_effect;
+mod also_keep;
 mod api_token;
 mod arguments;
 mod backup;

@@ -90,7 +90,7 @@ async fn a_backup_under_load_has_all_that_was_acknowledged() {
     let vault = tempfile::tempdir().unwrap();
     let backup = vault.path().join("monday");
     let said = must(dir.path(), &format!("backup {}/ --config config.toml", backup.display())).await;
-    assert!(said.ends_with("has the database with 1 hosts, and the passwords of their BMCs: keep it secret\n"));
+    assert!(said.contains("has the database with 1 hosts, and the passwords of their BMCs: keep it secret\n"));
     let after = made.load(Ordering::SeqCst);
     eventually("later changes", async || made.load(Ordering::SeqCst) > after + 1 || load.is_finished()).await;
     load.abort();
@@ -269,4 +269,75 @@ async fn a_restore_repeats_no_installation() {
     }
     assert!(matches!(stages.as_slice(), [InstallStage::Failed { .. }, InstallStage::Done]), "{stages:?}");
     store.close().await;
+}
+
+/// The site has the package's layout below a root, and loses all of it but what `backup create` says it needs.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_site_comes_back_on_an_empty_machine_and_rents_a_host() {
+    let lost = testbed::test_dir();
+    let etc = lost.path().join("etc");
+    for directory in ["etc", "var/boot/x86_64", "var/dpu", "opt"] {
+        fs::create_dir_all(lost.path().join(directory)).unwrap();
+    }
+    let downloads = [
+        ("var/boot/x86_64/ipxe.efi", "x"),
+        ("var/boot/x86_64/vmlinuz", "x"),
+        ("var/boot/x86_64/initrd.img", "x"),
+        ("var/dpu/bfb", "Bf"),
+        ("var/dpu/tar", "x"),
+        ("var/dpu/zip", "PK"),
+        ("var/dpu/deb", "!<arch>"),
+    ];
+    for (name, text) in downloads.into_iter().chain([("opt/agent.toml", "controller = 'http://127.0.0.1:1'")]) {
+        fs::write(lost.path().join(name), text).unwrap();
+    }
+    let tables = "[boot]\nlisten = '127.0.0.1:0'\nurl = 'http://127.0.0.1:1'\ndirectory = '../var/boot'\n\
+        [dpu_install]\nbundle = '../var/dpu/bfb'\nhbn_image = '../var/dpu/tar'\nhbn_configs = '../var/dpu/zip'\n\
+        agent_package = '../var/dpu/deb'\nagent_config = '../opt/agent.toml'";
+    config_of(&etc, 2, tables);
+    let metrics = testbed::reserved_address().unwrap();
+    let settings =
+        fs::read_to_string(etc.join("config.toml")).unwrap().replace("sqlite:site.db", "sqlite:../var/site.db");
+    let settings = settings.replace("metrics_listen = '127.0.0.1:0'", &format!("metrics_listen = '{metrics}'"));
+    fs::write(etc.join("config.toml"), settings).unwrap();
+    let read = |etc: &Path| controller::Config::read(&etc.join("config.toml")).unwrap();
+    let daemon = start(&etc, controller::Config { new_site: true, ..read(&etc) }).await;
+    let vpc = daemon.operators().await.create_vpc(vpc(0)).await.unwrap().into_inner();
+    let vault = tempfile::tempdir().unwrap();
+    let backup = vault.path().join("monday");
+    let said = must(&etc, &format!("backup create {} --config config.toml -o json", backup.display())).await;
+    daemon.stop().await;
+
+    let new = testbed::test_dir();
+    fs::create_dir(new.path().join("var")).unwrap();
+    let listed: serde_json::Value = serde_json::from_str(&said).unwrap();
+    let copy = |is_replaceable: bool| {
+        for kept in listed["also_keep"].as_array().unwrap().iter().filter(|one| one["is_replaceable"] == is_replaceable)
+        {
+            // The shipped rules are outside the root.
+            let path = fs::canonicalize(kept["path"].as_str().unwrap()).unwrap();
+            if let Ok(relative) = path.strip_prefix(lost.path().canonicalize().unwrap()) {
+                let mut command = Command::new("cp");
+                command.current_dir(lost.path()).args(["-r", "--parents"]).arg(relative).arg(new.path());
+                assert!(command.status().unwrap().success());
+            }
+        }
+    };
+    copy(false);
+    let etc = new.path().join("etc");
+    must(&etc, &format!("restore {} --config config.toml --reason fire", backup.display())).await;
+    let daemon = start(&etc, read(&etc)).await;
+    let missing = async || {
+        let text = reqwest::get(format!("http://{metrics}/metrics")).await.unwrap().text().await.unwrap();
+        text.lines().find_map(|line| line.strip_prefix("site_controller_boot_files_missing ")).unwrap().to_owned()
+    };
+    assert_eq!(missing().await, downloads.len().to_string());
+    for host in 1..=2 {
+        acknowledge(&daemon, host).await;
+    }
+    must(&etc, &format!("resume --controller {}", daemon.url())).await;
+    eventually("a host to be rented", async || rent(&daemon, 1, &vpc).await.is_ok()).await;
+    copy(true);
+    assert_eq!(missing().await, "0");
+    daemon.stop().await;
 }
