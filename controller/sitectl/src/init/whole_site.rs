@@ -104,10 +104,12 @@ pub(super) fn run(dir: &Path, answers: &Answers, format: Format) -> Result<Strin
         format!("export SITECTL_CONTROLLER=https://{host}:1079 SITECTL_CA={ca} SITECTL_CERT={cert} SITECTL_KEY={own}");
     let text = format!(
         "wrote the site to {}. What is left:\n  {}\n{}\n  {export}\n\
-         Then move {} to another machine, and back up {UEFI_PASSWORD}.",
+         Then copy the whole directory {} to another machine, where you will issue and renew certificates.\n\
+         Delete {} on this one, and back up {UEFI_PASSWORD}.",
         dir.display(),
         steps.join("\n  "),
         store_profile(answers, keys),
+        quoted(keys),
         key("ca.key")
     );
     steps.push(export);

@@ -98,9 +98,20 @@ pub(super) fn extend(dir: &Path, name: &str, days: Option<u16>) -> Result<Issued
 }
 
 fn text(path: &Path) -> Result<String, Failure> {
-    types::read_document(path, 1 << 20).map_err(|fault| {
-        Failure::Refused(format!("cannot read {}: {fault}; `sitectl pki init` creates a site's CAs", path.display()))
-    })
+    types::read_document(path, 1 << 20)
+        .map_err(|fault| Failure::Refused(format!("cannot read {}: {fault}; {}", path.display(), advice(path))))
+}
+
+/// A directory with any file of a CA belongs to a site, whose CAs must not be made again.
+fn advice(missing: &Path) -> &'static str {
+    let dir = missing.parent().unwrap_or(missing);
+    let has_any = [SITE, MACHINES].into_iter().flat_map(|name| files(dir, name)).any(|file| file.exists());
+    if has_any {
+        "this is only a part of the CA's directory. Run the command on the machine that keeps the whole directory, and \
+         copy the new files from there"
+    } else {
+        "name the CA's directory with --dir. For a new site, `sitectl pki init` creates its CAs"
+    }
 }
 
 impl Authority {

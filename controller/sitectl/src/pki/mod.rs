@@ -62,7 +62,7 @@ pub(crate) fn run(args: PkiArgs, format: Format) -> Result<String, Failure> {
             let files = [at("ca.pem"), at("ca.key"), at("dpu-ca.pem"), at("dpu-ca.key"), at("clients.pem")];
             format.answer(&files, |[ca, ca_key, dpu_ca, _, clients]| {
                 format!(
-                    "{}  signs the controller, operators and services; keep {} off the controller\n\
+                    "{}  signs the controller, operators and services; keep {} off the controller, in a copy of the whole directory\n\
                      {}  signs DPUs and hosts; the controller renews their certificates with it and its key\n\
                      {}  both, for the controller's tls.client_ca",
                     ca.display(),

@@ -348,3 +348,18 @@ async fn certificates_that_are_not_valid_yet_are_named() {
     }
     daemon.stop().await;
 }
+
+#[test]
+fn a_part_of_the_cas_directory_is_not_taken_for_a_new_site() {
+    for missing in ["ca.key", "ca.pem"] {
+        let dir = tempfile::tempdir().unwrap();
+        let run = |line: &str| {
+            let mut command = std::process::Command::new(env!("CARGO_BIN_EXE_sitectl"));
+            command.current_dir(dir.path()).args(line.split(' ')).output().unwrap()
+        };
+        assert!(run("pki init oslo").status.success());
+        fs::remove_file(dir.path().join("pki").join(missing)).unwrap();
+        let said = String::from_utf8(run("pki issue operator bob").stderr).unwrap();
+        assert!(said.contains("the machine that keeps the whole directory") && !said.contains("pki init"), "{said}");
+    }
+}
