@@ -185,7 +185,9 @@ impl ControllerArgs {
                 connected => connected,
             };
             match connected {
-                Err(Failure::Unreachable { controller, why }) => silent.push((controller, why)),
+                Err(Failure::Unreachable { controller, why } | Failure::Unavailable { controller, why }) => {
+                    silent.push((controller, why))
+                }
                 connected => return connected,
             }
         }
@@ -254,10 +256,10 @@ impl Controller {
         }
     }
 
-    /// Whether it serves the site; a standby is an unreachable controller.
+    /// Whether it serves the site, as a standby does not.
     async fn check_active(&mut self) -> Result<(), Failure> {
         match self.forge.version(VersionRequest::default()).await.map_err(self.failure()) {
-            Err(standby @ Failure::Unreachable { .. }) => Err(standby),
+            Err(standby @ (Failure::Unreachable { .. } | Failure::Unavailable { .. })) => Err(standby),
             // A refusal comes from the active one, too.
             _ => Ok(()),
         }

@@ -24,6 +24,9 @@ pub(crate) enum Failure {
     /// No response from the controller.
     #[error("cannot reach the controller at {controller}: {why}")]
     Unreachable { controller: String, why: String },
+    /// The controller has answered that it cannot do this now.
+    #[error("the controller at {controller} cannot do this now: {why}")]
+    Unavailable { controller: String, why: String },
 }
 
 impl Failure {
@@ -40,13 +43,13 @@ impl Failure {
         }
     }
 
-    /// 1 refused or failed, 2 usage, 3 not found, 4 controller unreachable.
+    /// 1 refused or failed, 2 usage, 3 not found, 4 controller unreachable or unavailable.
     pub(crate) fn exit_code(&self) -> ExitCode {
         ExitCode::from(match self {
             Self::Refused(_) | Self::Found(_) => 1,
             Self::Usage(_) => 2,
             Self::NotFound(_) => 3,
-            Self::Unreachable { .. } => 4,
+            Self::Unreachable { .. } | Self::Unavailable { .. } => 4,
         })
     }
 
@@ -67,7 +70,8 @@ impl Failure {
             Code::PermissionDenied if !has_certificate => {
                 Self::Refused(format!("{message}: give --cert and --key, or --token-file"))
             }
-            Code::Unavailable | Code::DeadlineExceeded | Code::Cancelled => unreachable(message),
+            Code::Unavailable => Self::Unavailable { controller: controller.to_owned(), why: message },
+            Code::DeadlineExceeded | Code::Cancelled => unreachable(message),
             _ => Self::Refused(message),
         }
     }
@@ -76,6 +80,12 @@ impl Failure {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_answer_is_not_called_unreachable() {
+        let failure = Failure::from_status(&tonic::Status::unavailable("the disk is full"), "http://c", false);
+        assert_eq!(failure.to_string(), "the controller at http://c cannot do this now: the disk is full");
+    }
 
     #[test]
     fn statuses_become_the_exit_code_that_help_promises() {
