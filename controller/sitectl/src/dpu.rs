@@ -133,9 +133,15 @@ pub(crate) async fn run(command: DpuCommand, mut controller: Controller, format:
                 let request = SetManagedHostQuarantineStateRequest { machine_id, quarantine_state };
                 controller.forge.set_managed_host_quarantine_state(request).await.map_err(failure)?;
                 let blocked = format!("the DPUs of {host} block all its traffic once they have applied it");
-                match controller.readable_host(id.as_str()).await?.unwrap_or_default().quarantine_leaves_open.as_str() {
-                    "" => blocked,
-                    open => format!("{blocked}; {open} stays open"),
+                // The quarantine is stored, whatever becomes of this call.
+                match controller
+                    .readable_host(id.as_str())
+                    .await
+                    .map(|host| host.unwrap_or_default().quarantine_leaves_open)
+                {
+                    Ok(open) if open.is_empty() => blocked,
+                    Ok(open) => format!("{blocked}; {open} stays open"),
+                    Err(error) => format!("{blocked}; whether anything stays open cannot be read: {error}"),
                 }
             };
             format.answer(&serde_json::json!({}), |_| text)
