@@ -4,7 +4,7 @@ use std::{io, path::PathBuf};
 
 use crate::{
     error::{Result, failed},
-    sql::Row,
+    sql::{Row, with_ending},
     writer::{AuditBudgets, Backend, Disk, Store},
 };
 
@@ -35,7 +35,7 @@ impl Store {
         self.credentials.path().map(|logins| logins.with_extension("exports"))
     }
 
-    /// Returns the size of the database in bytes, without its log.
+    /// Returns the size of the database in bytes. That includes SQLite's log, which grows while another program reads.
     ///
     /// # Errors
     /// If the database fails.
@@ -46,6 +46,7 @@ impl Store {
         });
         let mut tx = self.read().await?;
         let row = query.fetch_one(&mut *tx.inner).await.map_err(failed("measuring the database"))?;
-        Row(&row).number("bytes")
+        let log = self.file().and_then(|file| with_ending(&file, "-wal").metadata().ok()).map_or(0, |log| log.len());
+        Ok(Row(&row).number::<u64>("bytes")? + log)
     }
 }
