@@ -98,9 +98,9 @@ impl Store {
         let mut probe = AnyConnection::connect(url).await.map_err(text)?;
         check_writable(&mut probe).await.map_err(failed("connecting")).map_err(text)?;
         probe.close().await.map_err(text)?;
-        let writers = primary_pool(2).connect(url).await.map_err(text)?;
+        let writers = primary_pool(2).connect(url).await.map_err(not_pooled)?;
         let new = migrate(&writers).await?;
-        let readers = primary_pool(5).connect(url).await.map_err(text)?;
+        let readers = primary_pool(5).connect(url).await.map_err(not_pooled)?;
         Ok(Self::of([writers, readers], Backend::Postgres, &without_password(url), new, None))
     }
 
@@ -130,6 +130,16 @@ impl Store {
             notes: Arc::default(),
             usage_clock: Arc::default(),
         }
+    }
+}
+
+/// The server has just taken a connection. A pool hides why its own fail, and the usual cause is a pooler.
+fn not_pooled(error: sqlx::Error) -> String {
+    match error {
+        sqlx::Error::PoolTimedOut => {
+            format!("{error}: a connection pooler such as PgBouncer has to be in session mode")
+        }
+        error => text(error),
     }
 }
 
