@@ -6,7 +6,7 @@ use anyhow::{Result, ensure};
 use serde_json::Value;
 use testbed::{DevSite, until};
 
-const PATIENCE_SECS: f64 = 300.0;
+pub(super) const PATIENCE_SECS: f64 = 300.0;
 
 fn get(url: &str) -> Result<String> {
     let output = std::process::Command::new("curl").args(["-sS", "--fail-with-body", url]).output()?;
@@ -14,7 +14,7 @@ fn get(url: &str) -> Result<String> {
     Ok(String::from_utf8(output.stdout)?)
 }
 
-fn api(site: &DevSite, path: &str) -> Result<Value> {
+pub(super) fn api(site: &DevSite, path: &str) -> Result<Value> {
     Ok(serde_json::from_str(&get(&format!("{}/api/v1/{path}", site.url()))?)?)
 }
 
@@ -23,7 +23,7 @@ fn json(site: &DevSite, line: &str) -> Result<Value> {
 }
 
 /// Waits until `/servers`, which the provider reads too, shows a state and these conditions.
-async fn reach(site: &DevSite, name: &str, state: &str, conditions: &[&str]) -> Result<Value> {
+pub(super) async fn reach(site: &DevSite, name: &str, state: &str, conditions: &[&str]) -> Result<Value> {
     until(&format!("{name} to be {state} with {conditions:?}"), PATIENCE_SECS, async || {
         let server = api(site, &format!("servers/{name}"))?;
         Ok((server["state"] == state && server["conditions"] == Value::from(conditions)).then_some(server))

@@ -5,4 +5,5 @@ mod init;
 mod instance_states;
 mod one_host;
 mod programs;
+mod recovery;
 mod tasks;

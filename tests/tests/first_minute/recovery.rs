@@ -1,0 +1,130 @@
+//! A recovery on the development site, after a tenant has changed what its instances' DPUs let pass.
+
+use std::fs;
+
+use anyhow::Result;
+use testbed::{DevSite, until};
+
+use super::instance_states::{PATIENCE_SECS, api, reach};
+
+const EGRESS: &str = "{direction: egress, action: permit, protocol: any}";
+
+fn write_group(site: &DevSite, ports: &[u16]) -> Result<()> {
+    let rule = |port| format!("{{direction: ingress, action: permit, protocol: tcp, destination_ports: {port}}}, ");
+    Ok(fs::write(
+        site.work_dir().join("fw.yaml"),
+        format!("rules: [{}{EGRESS}]", String::from_iter(ports.iter().map(rule))),
+    )?)
+}
+
+async fn until_address(site: &DevSite, name: &str, state: &str) -> Result<()> {
+    until(&format!("{name} to be {state}"), PATIENCE_SECS, async || {
+        Ok((api(site, &format!("public-addresses/{name}"))?["state"] == state).then_some(()))
+    })
+    .await
+}
+
+/// Returns the dry run once it has this text.
+async fn dry_run_with(site: &DevSite, text: &str) -> Result<String> {
+    until(text, PATIENCE_SECS, async || Ok(Some(site.must("resume --dry-run")?).filter(|said| said.contains(text))))
+        .await
+}
+
+#[tokio::test]
+async fn a_recovery_names_what_it_would_open_and_an_operator_closes_that_first() -> Result<()> {
+    let mut site = DevSite::start(&["--hosts", "4", "--prepared-hosts", "4"]).await?;
+    write_group(&site, &[22, 80])?;
+    for line in [
+        "security-group create fw --tenant acme --file fw.yaml",
+        "vpc create red --tenant acme --prefix 10.20.9.0/24",
+        "vpc peer blue red",
+        "public-address create moved --tenant acme",
+        "instance update db --security-group fw",
+        "instance create web --host host-3 --vpc blue --security-group fw --public-address moved",
+    ] {
+        site.must(line)?;
+    }
+    reach(&site, "web", "ready", &[]).await?;
+    let config = site.directory().join("site-controller.toml");
+    site.must(&format!("backup create monday --config {}", config.display()))?;
+
+    write_group(&site, &[80, 443])?;
+    for line in [
+        "security-group update fw --file fw.yaml",
+        "vpc unpeer blue red",
+        "public-address attach moved db",
+        "public-address create front --tenant acme",
+        "public-address attach front web",
+    ] {
+        site.must(line)?;
+    }
+    for name in ["moved", "front"] {
+        until_address(&site, name, "attached").await?;
+    }
+    site.stop_controller().await?;
+    site.must(&format!("restore monday --config {} --reason drill", config.display()))?;
+    site.start_controller().await?;
+
+    dry_run_with(&site, "(db) of acme: the public address 203.0.113.1").await?;
+    let said = dry_run_with(&site, "(web) of acme: the public address 203.0.113.2").await?;
+    let (opened, cut) = said.split_once("What would be cut").unwrap_or_default();
+    for line in [
+        "(web) of acme: ingress: traffic such as tcp/22 from",
+        "(db) of acme: the peering of VPC `blue` with VPC `red`",
+        "(web) of acme: the public address 203.0.113.1",
+    ] {
+        assert!(opened.contains(line), "{line}: {said}");
+    }
+    assert!(cut.contains("tcp/443") && !said.contains("tcp/80"), "{said}");
+    assert!(cut.contains("acme has taken public address 203.0.113.2 after the backup, and keeps it"), "{said}");
+    assert!(site.must("dpu show host-3-dpu0")?.contains("OPENS"));
+
+    for (line, refusal) in [
+        ("security-group update fw --file fw.yaml", "would permit ingress such as tcp/443"),
+        ("security-group create other --tenant acme --file fw.yaml", "the site is paused"),
+        ("public-address attach 203.0.113.2 db", "only to the instance whose DPU routes it today"),
+        ("public-address delete 203.0.113.2", "the site is paused"),
+    ] {
+        let (is_accepted, said) = site.sitectl(line)?;
+        assert!(!is_accepted && said.contains(refusal), "{line}: {said}");
+    }
+    write_group(&site, &[80])?;
+    for line in [
+        "security-group update fw --file fw.yaml",
+        "vpc unpeer blue red",
+        "public-address attach moved db",
+        "public-address create front --tenant acme",
+        "public-address attach front web",
+    ] {
+        site.must(line)?;
+    }
+    assert!(!site.sitectl("public-address create new --tenant acme")?.0, "a paused site gives out no address");
+    let said = site.must("resume --dry-run")?;
+    assert!(!said.contains("OPENS") && !said.contains("public address"), "{said}");
+
+    for dpu in ["host-1-dpu0", "host-3-dpu0"] {
+        assert!(said.contains(&format!("`dpu accept {dpu}`")), "{dpu} is still fenced: {said}");
+        site.must(&format!("dpu accept {dpu} --yes"))?;
+    }
+    // The peering has ended for the instance of host-2 too, if its DPU has got that far.
+    site.sitectl("dpu accept host-2-dpu0 --yes")?;
+    until("the resume", PATIENCE_SECS, async || Ok(site.sitectl("resume")?.0.then_some(()))).await?;
+    until_address(&site, "front", "attached").await?;
+    assert_eq!(api(&site, "public-addresses/front")?["address"], "203.0.113.2");
+
+    // A stopped instance's DPU has no power, and cannot confirm that an address has left.
+    site.must("instance stop web --wait")?;
+    until("the DPU to stop", PATIENCE_SECS, async || {
+        let id = &api(&site, "dpus/host-3-dpu0")?["machine_id"];
+        Ok(site
+            .directory()
+            .join("dpus")
+            .join(id.as_str().unwrap_or_default())
+            .join("host-is-off")
+            .exists()
+            .then_some(()))
+    })
+    .await?;
+    site.must("public-address attach front db")?;
+    until_address(&site, "front", "attached").await
+}
