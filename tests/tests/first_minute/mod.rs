@@ -6,4 +6,5 @@ mod instance_states;
 mod one_host;
 mod programs;
 mod recovery;
+mod replacement;
 mod tasks;
