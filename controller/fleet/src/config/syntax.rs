@@ -14,7 +14,7 @@ pub(super) fn parse<T: DeserializeOwned>(text: &str) -> Result<T, String> {
     })?;
     serde_path_to_error::deserialize(file).map_err(|error| {
         let (key, message) = (error.path().to_string(), error.inner().message());
-        let cause = unknown_key(message).unwrap_or_else(|| message.to_owned());
+        let cause = unknown_key(message).unwrap_or_else(|| with_range(message));
         at_line(error.inner(), text, &format!("{key}: {cause}"))
     })
 }
@@ -39,4 +39,30 @@ fn unknown_key(message: &str) -> Option<String> {
     let (name, known) = message.strip_prefix("unknown field `")?.split_once('`')?;
     let known: Vec<&str> = known.split('`').skip(1).step_by(2).collect();
     Some(format!("unknown key{}", did_you_mean(name, &known)))
+}
+
+/// Puts the range of a number in place of the type of Rust that serde names.
+fn with_range(message: &str) -> String {
+    let Some((found, expected)) = message.rsplit_once(", expected ") else { return message.to_owned() };
+    let (least, kind) = expected.strip_prefix("a nonzero ").map_or((0, expected), |kind| (1, kind));
+    let most = match kind {
+        "u8" => u32::from(u8::MAX),
+        "u16" => u32::from(u16::MAX),
+        "u32" => u32::MAX,
+        _ => return message.to_owned(),
+    };
+    format!("{found}, expected a whole number from {least} to {most}")
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::Config;
+
+    #[test]
+    fn a_number_that_is_too_large_is_told_its_limit() {
+        for (line, range) in [("max_tokens = 1000", "from 0 to 255"), ("max_token_days = 0", "from 1 to 65535")] {
+            let refusal = Config::parse("c.toml", &format!("[tenants]\n{line}")).unwrap_err().to_string();
+            assert!(refusal.ends_with(range), "{refusal}");
+        }
+    }
 }
