@@ -54,6 +54,32 @@ steps:
   - {from: h2, to: outside, source: 198.18.0.7, public: true, send: udp/53, why: another server's}
   - {from: h3, to: outside, source: 198.18.0.7, public: true, send: udp/53, why: even without a source check}
 
+- name: power-cut
+  title: h1 and its DPU lose power, and the address moves to h2
+  power_cut: d1
+  sitectl:
+  - public-address attach front two --tenant acme
+  moved: {from: outside, to: h2, at: 198.18.0.7, public: true, send: tcp/443, why: the failover}
+  arrives:
+  - {from: outside, to: h2, at: 198.18.0.7, public: true, send: connect/443, why: it has moved}
+
+- name: power-back
+  title: h1's DPU starts again, and must not announce the address that it had
+  power_back: d1
+  states: {h1: Assigned/Ready}
+  steady:
+  - {from: outside, to: h2, at: 198.18.0.7, public: true, send: tcp/443, why: no stale route draws traffic}
+  arrives:
+  - {from: outside, to: h1, send: tcp/443, why: it is back}
+  blocked:
+  - {from: outside, to: h1, at: 198.18.0.7, public: true, send: tcp/443, why: it has moved}
+
+- name: failback
+  title: the address moves back to h1
+  sitectl:
+  - public-address attach front one --tenant acme
+  moved: {from: outside, to: h1, at: 198.18.0.7, public: true, send: tcp/443, why: the move}
+
 - name: moved
   title: the address moves to h2
   refused:

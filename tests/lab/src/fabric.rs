@@ -17,7 +17,7 @@ use crate::{
     wait::until,
 };
 
-const UPLINKS: [&str; 2] = ["p0_if", "p1_if"];
+pub(crate) const UPLINKS: [&str; 2] = ["p0_if", "p1_if"];
 const EVERY_NODE: [(&str, &str); 5] = [
     ("ipv4/conf/all/rp_filter", "0"),
     ("ipv4/conf/default/rp_filter", "0"),
@@ -179,13 +179,20 @@ fn route_server() -> Routing {
     Routing { zebra: commands("ip nht resolve-via-default"), staticd: Vec::new(), bgpd: commands(&bgpd) }
 }
 
-/// Waits until the DPUs' sessions with the site are up, and no router has had an update since the previous look.
-pub(crate) fn converge(machines: Machines) -> Result<()> {
+/// Makes the leaf spread the connections to an address over all DPUs that announce it, as the switches of a site do.
+/// Otherwise it keeps to the oldest route, and no packet would show a wrong one.
+pub(crate) fn spread_over_all_routes() -> Result<()> {
+    sysctl(LEAF, &[("ipv4/fib_multipath_hash_policy", "1")])?;
+    frr::configure(LEAF, "bgpd", &commands("router bgp 65001\nbgp bestpath as-path multipath-relax"))
+}
+
+/// Waits until these DPUs' sessions with the site are up, and no router has had an update since the previous look.
+pub(crate) fn converge(dpus: &[Dpu]) -> Result<()> {
     let route_server = ROUTE_SERVER.address.to_string();
     let mut before = Vec::new();
     until(Duration::from_millis(400), || {
         let (mut missing, mut now) = (Vec::new(), vec![frr::sessions(LEAF)?, frr::sessions(ROUTE_SERVER.node)?]);
-        for dpu in machines.dpus() {
+        for dpu in dpus {
             let mut sessions = frr::sessions(dpu.name)?;
             sessions.retain(|session| UPLINKS.contains(&session.peer.as_str()) || session.peer == route_server);
             let busy = sessions.iter().filter(|session| !session.quiet);
@@ -199,7 +206,7 @@ pub(crate) fn converge(machines: Machines) -> Result<()> {
 }
 
 /// Makes the DPUs drop their EVPN routes and learn them again.
-pub(crate) fn reset_evpn_sessions(machines: Machines) -> Result<()> {
+pub(crate) fn reset_evpn_sessions(dpus: &[Dpu]) -> Result<()> {
     frr::ask_bgpd(ROUTE_SERVER.node, "clear bgp l2vpn evpn *")?;
-    converge(machines)
+    converge(dpus)
 }

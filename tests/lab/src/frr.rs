@@ -46,11 +46,17 @@ pub(crate) fn start(node: &str, routing: &Routing) -> Result<()> {
 /// Gives further commands to `staticd` and `bgpd` while they run.
 pub(crate) fn edit(node: &str, edits: &Routing) -> Result<()> {
     for (name, lines) in [("staticd", &edits.staticd), ("bgpd", &edits.bgpd)] {
-        let mut vty = Vty::open(&Daemon { node, name })?;
-        vty.ask("configure terminal")?;
-        for line in lines.iter().map(String::as_str).chain(["end"]) {
-            vty.ask(line).with_context(|| format!("{name} of {node}"))?;
-        }
+        configure(node, name, lines)?;
+    }
+    Ok(())
+}
+
+/// Gives further commands to one daemon while it runs.
+pub(crate) fn configure(node: &str, name: &str, lines: &[String]) -> Result<()> {
+    let mut vty = Vty::open(&Daemon { node, name })?;
+    vty.ask("configure terminal")?;
+    for line in lines.iter().map(String::as_str).chain(["end"]) {
+        vty.ask(line).with_context(|| format!("{name} of {node}"))?;
     }
     Ok(())
 }

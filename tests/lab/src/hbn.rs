@@ -15,6 +15,7 @@ use testbed::{Answer, DpuDir, NvArgs, Revisions, Tree, run_acltool, run_nv, run_
 
 use crate::{
     daemon::{Daemon, directory},
+    fabric::UPLINKS,
     frr,
     model::{Filters, Model},
     netns::{inside, ip, run},
@@ -122,6 +123,15 @@ impl Hbn {
         }
         fs::write(self.file("model.new"), serde_json::to_string_pretty(new)?)?;
         Ok(fs::rename(self.file("model.new"), self.file("model.json"))?)
+    }
+
+    /// Leaves the DPU as a loss of power does: its uplinks go down before BGP can withdraw a route, and NVUE forgets
+    /// its configuration.
+    pub(crate) fn lose_power(&self) -> Result<()> {
+        ip(self.0.name, &UPLINKS.map(|uplink| format!("link set {uplink} down")))?;
+        self.kea().stop()?;
+        self.program(&Model::default())?;
+        Ok(fs::remove_dir_all(self.file("nv"))?)
     }
 
     fn load(&self, filters: &Filters) -> Result<()> {

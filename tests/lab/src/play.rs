@@ -97,7 +97,7 @@ impl Play {
             self.product.repeat(line)?;
         }
         self.states.extend(step.states.clone());
-        for name in &step.isolated {
+        for name in step.isolated.iter().chain(&step.power_cut) {
             self.states.remove(Dpu::named(name)?.host);
         }
         let is_timed = step.stops.is_some() || !step.repaired.is_empty() || step.moved.is_some();
@@ -144,7 +144,21 @@ impl Play {
         };
         let (counts, (times, refusal)) = count_losses(&steady, || first_arrivals(&shots, change))?;
         rows.extend(times.into_iter().map(|time| first_arrival_row(probe, time, MOVE_LIMIT)));
-        rows.push(timed_row("both DPUs confirm".to_owned(), confirmed, MOVE_LIMIT));
+        rows.push(timed_row("the DPUs confirm".to_owned(), confirmed, MOVE_LIMIT));
+        rows.extend(step.steady.iter().zip(counts).map(loss_row));
+        Ok(refusal)
+    }
+
+    /// Starts a DPU that has lost power, and adds rows for what is lost until its routes have settled.
+    fn restore_power(&mut self, step: &Step, dpu: Dpu, rows: &mut Vec<Row>) -> Result<Option<String>> {
+        fabric::spread_over_all_routes()?;
+        let steady = step.steady.iter().map(|probe| self.hosts.aim(probe, true)).collect::<Result<Vec<_>>>()?;
+        let (counts, refusal) = count_losses(&steady, || {
+            self.product.restore_power(dpu)?;
+            let refusal = self.change(step)?;
+            fabric::converge(&self.product.running_dpus())?;
+            Ok(refusal)
+        })?;
         rows.extend(step.steady.iter().zip(counts).map(loss_row));
         Ok(refusal)
     }
@@ -162,17 +176,21 @@ impl Play {
     fn step(&mut self, step: &Step) -> Result<()> {
         let refused = step.refused.iter().map(|change| change.run(&self.product)).collect::<Result<Vec<_>>>()?;
         let rolled_out = step.rollout.as_ref().map(|rollout| self.roll_out(step, rollout)).transpose()?;
+        if let Some(name) = &step.power_cut {
+            self.product.cut_power(Dpu::named(name)?)?;
+        }
         let mut timed = Vec::new();
-        let refusal = match (&step.stops, &step.moved) {
-            (Some(probe), _) => self.timed_change(step, probe)?,
-            (_, Some(probe)) => self.move_address(step, probe, &mut timed)?,
+        let refusal = match (&step.stops, &step.moved, &step.power_back) {
+            (Some(probe), _, _) => self.timed_change(step, probe)?,
+            (_, Some(probe), _) => self.move_address(step, probe, &mut timed)?,
+            (_, _, Some(name)) => self.restore_power(step, Dpu::named(name)?, &mut timed)?,
             _ if !step.repaired.is_empty() => self.repair(step, &mut timed)?,
             _ => self.change(step)?,
         };
         if let Some(why) = refusal {
             return self.row(&Row { should: "accepted".into(), seen: "refused".into(), why, ..Row::default() });
         }
-        fabric::converge(self.machines)?;
+        fabric::converge(&self.product.running_dpus())?;
         self.say(&table::header())?;
         rolled_out.iter().flatten().chain(&timed).try_for_each(|row| self.row(row))?;
         refused.iter().try_for_each(|row| self.row(row))?;
@@ -239,7 +257,7 @@ impl Play {
         }
         routes::save(self.machines, &format!("{step}-at-first"))?;
         self.say("  probes are missing: the EVPN sessions are reset, and all probes are sent again")?;
-        fabric::reset_evpn_sessions(self.machines)?;
+        fabric::reset_evpn_sessions(&self.product.running_dpus())?;
         round()
     }
 

@@ -66,6 +66,10 @@ pub(crate) struct Step {
     pub(crate) only: Option<Kind>,
     /// Hosts whose discovery image does not report during this step.
     pub(crate) silent: Vec<String>,
+    /// A DPU that loses power, with its host, when the step begins.
+    pub(crate) power_cut: Option<String>,
+    /// A DPU that has lost power and starts again in this step.
+    pub(crate) power_back: Option<String>,
     /// A DPU, and a command of `sitectl` whose change it has on trial when the step begins.
     pub(crate) on_trial: Option<(String, String)>,
     pub(crate) sitectl: Vec<String>,
@@ -77,7 +81,7 @@ pub(crate) struct Step {
     /// Addresses that hosts announce by BGP from this step on.
     pub(crate) announces: BTreeMap<String, Vec<Ipv4Addr>>,
     pub(crate) rollout: Option<Rollout>,
-    /// Probes that are sent all through the rollout or the move, and of which none may be lost.
+    /// Probes that are sent all through the rollout, the move or the start of a DPU, and of which none may be lost.
     pub(crate) steady: Vec<Probe>,
     /// States that hosts come to, and stay in until another step names them.
     pub(crate) states: BTreeMap<String, String>,

@@ -41,6 +41,8 @@ pub(crate) struct Product {
     site: Site,
     machines: Machines,
     agents: Vec<Process>,
+    /// The name of a DPU that has lost power.
+    powerless: Option<&'static str>,
     runtime: Runtime,
     /// Time between two looks at the site.
     pace: Duration,
@@ -64,7 +66,7 @@ impl Product {
         })?;
         let agents =
             machines.dpus().into_iter().map(|dpu| start_agent(&site, dpu, templates, agents)).collect::<Result<_>>()?;
-        Ok(Self { site, machines: *machines, agents, runtime, pace })
+        Ok(Self { site, machines: *machines, agents, powerless: None, runtime, pace })
     }
 
     pub(crate) fn url(&self) -> String {
@@ -79,6 +81,30 @@ impl Product {
     /// The agent's program.
     pub(crate) fn agent(&self) -> PathBuf {
         self.site.programs().join("dpu-agent")
+    }
+
+    /// The DPUs that have power.
+    pub(crate) fn running_dpus(&self) -> Vec<Dpu> {
+        self.machines.dpus().into_iter().filter(|dpu| Some(dpu.name) != self.powerless).collect()
+    }
+
+    fn agent_of(&mut self, dpu: Dpu) -> Result<&mut Process> {
+        let place = self.machines.dpus().iter().position(|other| other.name == dpu.name);
+        place.and_then(|place| self.agents.get_mut(place)).with_context(|| format!("{} has no agent", dpu.name))
+    }
+
+    pub(crate) fn cut_power(&mut self, dpu: Dpu) -> Result<()> {
+        self.agent_of(dpu)?.kill();
+        self.powerless = Some(dpu.name);
+        // All nodes share a kernel, whose id of the boot stays. Without its record, the agent takes it for a new one.
+        fs::remove_file(directory(dpu.name).join("agent/applied/boot"))?;
+        fs::remove_file(directory(dpu.name).join("agent/status.json"))?;
+        Hbn(dpu).lose_power()
+    }
+
+    pub(crate) fn restore_power(&mut self, dpu: Dpu) -> Result<()> {
+        self.powerless = None;
+        self.agent_of(dpu)?.start()
     }
 
     /// Waits until a DPU has a change on trial.
@@ -149,6 +175,9 @@ impl Product {
         until(self.pace, || {
             let mut missing = self.runtime.block_on(self.unsettled(states))?;
             for (dpu, agent) in self.machines.dpus().into_iter().zip(&mut self.agents) {
+                if Some(dpu.name) == self.powerless {
+                    continue;
+                }
                 ensure!(agent.is_running(), "the agent of {} has ended:\n{}", dpu.name, agent.tail(10));
                 if let Some(failure) = Hbn(dpu).failure() {
                     bail!("{}: {failure}", dpu.name);
@@ -175,7 +204,7 @@ impl Product {
     pub(crate) fn wait_for_streams(&self) -> Result<()> {
         until(self.pace, || {
             let mut missing = Vec::new();
-            for dpu in self.machines.dpus() {
+            for dpu in self.running_dpus() {
                 let status: Value = serde_json::from_slice(&fs::read(directory(dpu.name).join("agent/status.json"))?)?;
                 if status["stream"] != "open" {
                     missing.push(format!("the stream of {} is {}", dpu.name, status["stream"]));
