@@ -32,12 +32,14 @@ async fn dry_run_with(site: &DevSite, text: &str) -> Result<String> {
 
 #[tokio::test]
 async fn a_recovery_names_what_it_would_open_and_an_operator_closes_that_first() -> Result<()> {
-    let mut site = DevSite::start(&["--hosts", "4", "--prepared-hosts", "4"]).await?;
+    let mut site = DevSite::start(&["--hosts", "4"]).await?;
     write_group(&site, &[22, 80])?;
     for line in [
         "security-group create fw --tenant acme --file fw.yaml",
         "vpc create red --tenant acme --prefix 10.20.9.0/24",
         "vpc peer blue red",
+        "vpc create loose --tenant acme --prefix 10.20.8.0/24 --no-source-check",
+        "instance create router --host host-4 --vpc loose",
         "public-address create moved --tenant acme",
         "instance update db --security-group fw",
         "instance create web --host host-3 --vpc blue --security-group fw --public-address moved",
@@ -45,13 +47,15 @@ async fn a_recovery_names_what_it_would_open_and_an_operator_closes_that_first()
         site.must(line)?;
     }
     reach(&site, "web", "ready", &[]).await?;
+    reach(&site, "router", "ready", &[]).await?;
     let config = site.directory().join("site-controller.toml");
     site.must(&format!("backup create monday --config {}", config.display()))?;
 
     write_group(&site, &[80, 443])?;
     for line in [
+        "vpc update loose --source-check on",
         "security-group update fw --file fw.yaml",
-        "vpc unpeer blue red",
+        "vpc peer blue red --end",
         "public-address attach moved db",
         "public-address create front --tenant acme",
         "public-address attach front web",
@@ -61,11 +65,13 @@ async fn a_recovery_names_what_it_would_open_and_an_operator_closes_that_first()
     for name in ["moved", "front"] {
         until_address(&site, name, "attached").await?;
     }
+    reach(&site, "router", "ready", &[]).await?;
     site.stop_controller().await?;
     site.must(&format!("restore monday --config {} --reason drill", config.display()))?;
     site.start_controller().await?;
 
     dry_run_with(&site, "(db) of acme: the public address 203.0.113.1").await?;
+    dry_run_with(&site, "(router) of acme: packets with a foreign source address").await?;
     let said = dry_run_with(&site, "(web) of acme: the public address 203.0.113.2").await?;
     let (opened, cut) = said.split_once("What would be cut").unwrap_or_default();
     for line in [
@@ -77,6 +83,7 @@ async fn a_recovery_names_what_it_would_open_and_an_operator_closes_that_first()
     }
     assert!(cut.contains("tcp/443") && !said.contains("tcp/80"), "{said}");
     assert!(cut.contains("acme has taken public address 203.0.113.2 after the backup, and keeps it"), "{said}");
+    assert!(!said.contains("169.254.169.254"), "the site's own rules are no difference: {said}");
     assert!(site.must("dpu show host-3-dpu0")?.contains("OPENS"));
 
     for (line, refusal) in [
@@ -90,8 +97,9 @@ async fn a_recovery_names_what_it_would_open_and_an_operator_closes_that_first()
     }
     write_group(&site, &[80])?;
     for line in [
+        "vpc update loose --source-check on",
         "security-group update fw --file fw.yaml",
-        "vpc unpeer blue red",
+        "vpc peer blue red --end",
         "public-address attach moved db",
         "public-address create front --tenant acme",
         "public-address attach front web",
@@ -100,9 +108,9 @@ async fn a_recovery_names_what_it_would_open_and_an_operator_closes_that_first()
     }
     assert!(!site.sitectl("public-address create new --tenant acme")?.0, "a paused site gives out no address");
     let said = site.must("resume --dry-run")?;
-    assert!(!said.contains("OPENS") && !said.contains("public address"), "{said}");
+    assert!(!said.contains("OPENS") && !said.contains("203.0.113."), "{said}");
 
-    for dpu in ["host-1-dpu0", "host-3-dpu0"] {
+    for dpu in ["host-1-dpu0", "host-3-dpu0", "host-4-dpu0"] {
         assert!(said.contains(&format!("`dpu accept {dpu}`")), "{dpu} is still fenced: {said}");
         site.must(&format!("dpu accept {dpu} --yes"))?;
     }

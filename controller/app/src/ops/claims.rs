@@ -255,7 +255,10 @@ fn public_rows(cache: &SiteCache, prefix: IpNet) -> Vec<site::Claim> {
         add(public.address.into(), format!("public address `{}` of tenant `{}`", public.name, public.tenant));
     }
     for route in cache.former_routes.all() {
-        add(route.address.into(), format!("DPU {}, which has not confirmed its end", route.dpu));
+        let record = cache.host_of_dpu(&route.dpu);
+        let dpu = record.as_ref().and_then(|record| record.dpu(&route.dpu));
+        let name = dpu.map_or(route.dpu.as_str(), |dpu| &dpu.name);
+        add(route.address.into(), format!("DPU {name}, which has not confirmed its end"));
     }
     rows
 }

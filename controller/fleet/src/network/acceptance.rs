@@ -21,7 +21,7 @@ use super::{
 };
 use crate::{
     cache::Networks,
-    records::{Dpu, Enforced, Filters, HostRecord, Instance, SecurityGroup, VpcPrefix},
+    records::{Dpu, Enforced, Filters, HostRecord, Instance, SecurityGroup, SecurityRule, VpcPrefix},
 };
 
 /// A report with more of anything is not from a real DPU.
@@ -46,6 +46,7 @@ impl Enforced {
 /// Returns `None` unless all of it can be read, because half of a group would pass as another group.
 fn read_filters(filters: &DpuFilters, tenant: &str) -> Option<Filters> {
     let mut groups = BTreeMap::new();
+    let mut source_checked = BTreeSet::new();
     let mut rules = 0;
     for interface in &filters.interfaces {
         let group = match &interface.network_security_group {
@@ -63,9 +64,13 @@ fn read_filters(filters: &DpuFilters, tenant: &str) -> Option<Filters> {
         if rules > MAX_ENTRIES {
             return None;
         }
-        groups.insert(first_address(interface)?, group);
+        let address = first_address(interface)?;
+        groups.insert(address, group);
+        if interface.source_check {
+            source_checked.insert(address);
+        }
     }
-    Some(Filters { is_quarantined: filters.is_quarantined, groups })
+    Some(Filters { is_quarantined: filters.is_quarantined, groups, source_checked })
 }
 
 fn first_address(interface: &FlatInterfaceConfig) -> Option<IpAddr> {
@@ -73,25 +78,28 @@ fn first_address(interface: &FlatInterfaceConfig) -> Option<IpAddr> {
 }
 
 /// Returns what changes for an instance if a DPU that serves it gets the database's configuration. What cannot be known
-/// is among the openings.
+/// is among the openings. `boot_rules` are those that the site puts before the rules of the host's groups.
 #[must_use]
 pub fn changes_by_accepting(
     site: &SiteNetwork,
     record: &HostRecord,
     dpu: &Dpu,
     networks: &Networks,
+    boot_rules: &[SecurityRule],
     today: Option<&Enforced>,
 ) -> ChangedWays {
     let mut ways = ChangedWays::default();
     let Some(instance) = &record.instance else { return ways };
     let Some(today) = today else {
-        let unknown = "perhaps something: its agent has not reported its groups, peers and public addresses";
+        let unknown = "perhaps something: its groups, peers and public addresses are not known, because its agent is too \
+                       old, or has not reported them since the controller started";
         ways.openings.push(unknown.to_owned());
         return ways;
     };
     if let Some(filters) = &today.filters {
         compare_quarantines(&mut ways, record, filters);
-        compare_groups(&mut ways, site, record, dpu, networks, filters);
+        compare_source_checks(&mut ways, instance, networks, filters);
+        compare_groups(&mut ways, site, record, dpu, networks, boot_rules, filters);
     } else {
         ways.openings.push(unreported_filters(record, dpu, networks));
     }
@@ -110,6 +118,18 @@ fn compare_quarantines(ways: &mut ChangedWays, record: &HostRecord, today: &Filt
         ways.openings.push("all that its quarantine blocks today".to_owned());
     } else if !today.is_quarantined && record.host.quarantine.is_some() {
         ways.losses.push("all traffic, by the host's quarantine".to_owned());
+    }
+}
+
+fn compare_source_checks(ways: &mut ChangedWays, instance: &Instance, networks: &Networks, today: &Filters) {
+    for interface in instance.interfaces.iter().filter(|interface| today.groups.contains_key(&interface.address)) {
+        let Some(vpc) = networks.vpc(interface.vpc) else { continue };
+        let line = format!("packets with a foreign source address, by the source check of VPC `{}`", vpc.name);
+        match (today.source_checked.contains(&interface.address), vpc.source_check) {
+            (true, false) => ways.openings.push(line),
+            (false, true) => ways.losses.push(line),
+            _ => {}
+        }
     }
 }
 
@@ -134,13 +154,14 @@ fn compare_groups(
     record: &HostRecord,
     dpu: &Dpu,
     networks: &Networks,
+    boot_rules: &[SecurityRule],
     today: &Filters,
 ) {
     let Some(instance) = &record.instance else { return };
     let (vpcs, groups) = networks.of(instance);
     let ports = || {
         let all = HostPort::all_of(site, record, &vpcs, &groups).into_iter().map(HostPort::connected);
-        all.filter(|port| port.interface().dpu_position == dpu.position)
+        all.filter(|port| port.interface().dpu_position == dpu.position).map(|port| port.with_boot_rules(boot_rules))
     };
     for (before, after) in ports().zip(ports()) {
         let address = after.interface().address;

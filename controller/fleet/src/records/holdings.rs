@@ -81,6 +81,8 @@ pub(crate) struct Filters {
     pub(crate) is_quarantined: bool,
     /// The map has the group of each interface, by its first address.
     pub(crate) groups: BTreeMap<IpAddr, Option<SecurityGroup>>,
+    /// The interfaces with these first addresses drop packets with a foreign source.
+    pub(crate) source_checked: BTreeSet<IpAddr>,
 }
 
 impl Holdings {

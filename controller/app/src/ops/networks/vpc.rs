@@ -206,7 +206,8 @@ impl Operations {
         request: &site::SetVpcSourceCheckRequest,
     ) -> Result<(), OpError> {
         caller.require(Permission::Operate)?;
-        let mut tx = self.begin(caller).await?;
+        let is_repair = request.source_check && self.repairs_paused_site(caller)?;
+        let mut tx = if is_repair { self.begin_even_if_paused(caller).await? } else { self.begin(caller).await? };
         let vpc = &known_vpc(&mut tx, caller, &request.vpc).await?;
         set_source_check(&mut tx, vpc, request.source_check, Timestamp::now()).await?;
         self.check_change_of(&mut tx, "source_check", &[vpc.id]).await?;

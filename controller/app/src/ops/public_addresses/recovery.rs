@@ -77,12 +77,20 @@ impl Operations {
     /// Returns a sentence for each address that an operator has to name, or to take from the tenant of the backup.
     pub(in crate::ops) fn address_steps(&self, cache: &SiteCache) -> Vec<String> {
         let mut steps = Vec::new();
+        if !cache.public_addresses.all().is_empty() {
+            steps.push(
+                "a public address that was taken after the backup and is not attached is known to no DPU, and is free \
+                 again: tell your tenants"
+                    .to_owned(),
+            );
+        }
         for public in cache.public_addresses.all() {
             let PublicAddress { address, tenant, .. } = &*public;
             if let Some(user) = self.other_tenant_of(&public) {
                 steps.push(format!(
-                    "public address {address} belongs to {tenant} in the backup, but a DPU routes it for {user}. Detach \
-                     and delete it before you accept that DPU, and {user} gets it back"
+                    "public address {address} belongs to {tenant} in the backup, but a DPU routes it for {user}. Before \
+                     you accept either DPU, run `sitectl public-address detach {address}` and `sitectl public-address \
+                     delete {address}`, and {user} gets it back"
                 ));
             } else if is_unnamed(&public) && public.instance.is_none() {
                 steps.push(format!(

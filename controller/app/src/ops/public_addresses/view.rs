@@ -140,6 +140,7 @@ impl<'a> Viewer<'a> {
         let details = match record.as_ref().and_then(|record| record.dpu(&id)) {
             Some(_) if is_for_tenant => "a former instance's network has not confirmed its end yet".to_owned(),
             None if is_for_tenant => "an operator has yet to confirm its end on a former instance's network".to_owned(),
+            Some(dpu) if awaited.is_none() => format!("DPU {} still routes it from before the restore", dpu.name),
             Some(dpu) => format!("DPU {} has not confirmed its end yet", dpu.name),
             None => format!(
                 "the removed DPU {id} may still route it: once that is off, run `sitectl address delete {address}`"

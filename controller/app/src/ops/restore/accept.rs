@@ -130,15 +130,26 @@ async fn check_no_rival(tx: &mut Tx, record: &HostRecord) -> Result<(), OpError>
     if is_quarantine_for_fenced(record) {
         return Ok(());
     }
+    for address in fleet::network::public_addresses(record) {
+        let held = Holding::Address(address.into());
+        let rival = tx.with_holdings(|table| {
+            table.foreign_holders(held, &instance.tenant).find(|rival| record.dpu(rival).is_none()).cloned()
+        });
+        if let Some(rival) = rival {
+            return Err(OpError::FailedPrecondition(format!(
+                "instance {} would get the public address {address}, which DPU {} routes for another tenant: detach and \
+                 delete the address first, and that tenant gets it back",
+                instance.id,
+                dpu_name(tx, &rival).await?
+            )));
+        }
+    }
     let mut rivals = Vec::new();
     let vpc_ids = Vec::from_iter(instance.interfaces.iter().map(|interface| interface.vpc));
     for vpc in tx.vpcs_by_id(&vpc_ids).await? {
         rivals.extend(rivals_of_vpc(tx, &vpc).await?);
     }
     tx.with_holdings(|table| {
-        for address in fleet::network::public_addresses(record) {
-            rivals.extend(table.foreign_holders(Holding::Address(address.into()), &instance.tenant).cloned());
-        }
         let loopbacks = instance.interfaces.iter().filter_map(|interface| interface.vrf_loopback);
         for address in instance.interfaces.iter().flat_map(InstanceInterface::addresses).chain(loopbacks) {
             rivals.extend(table.holders(Holding::Address(address)).cloned());

@@ -69,7 +69,10 @@ impl ReportedUse<'_> {
         let stored = store.with_holdings(|table| table.of(dpu).cloned());
         let mut holdings = stored.clone().unwrap_or_default();
         self.add_to(&mut holdings);
-        holdings.enforced = self.holdings.map(Enforced::of);
+        // A fenced DPU that gets this database's quarantine is not refused, so it stops saying what it had before.
+        if let Some(reported) = self.holdings {
+            holdings.enforced = Some(Enforced::of(reported));
+        }
         // Later versions of this database must not hide a change that was seen once.
         if holdings.since_backup != SinceBackup::OwnChanges {
             holdings.since_backup = since_backup;

@@ -2,7 +2,7 @@
 
 use fleet::{
     Dpu, HeldVersions, HostRecord, SiteCache,
-    network::{changes_by_accepting, unconverged},
+    network::{boot_rules, changes_by_accepting, unconverged},
 };
 use proto::{MachineId, site::UnconfirmedDpu};
 use types::Timestamp;
@@ -146,7 +146,9 @@ impl Operations {
         };
         let whom = format!("instance {} of {}", instance.id_and_name(), instance.tenant);
         let Ok(config) = self.config_of(record) else { return };
-        let ways = changes_by_accepting(&config.network, record, dpu, &site.networks(), today.as_ref());
+        let for_boots =
+            self.boot_service().map(|boot| boot_rules(&config.network, record, boot.url())).unwrap_or_default();
+        let ways = changes_by_accepting(&config.network, record, dpu, &site.networks(), &for_boots, today.as_ref());
         let sentence = |verb: &str, what: &str| types::one_line(&format!("{command} {verb} for {whom}: {what}"));
         survey.openings.extend(ways.openings.iter().map(|what| sentence("OPENS", what)));
         survey.cuts.extend(ways.losses.iter().map(|what| sentence("cuts", what)));
@@ -161,8 +163,8 @@ impl Operations {
                 let tenant = self.reported_tenant(&dpu.id).unwrap_or_else(|| "an unknown tenant".to_owned());
                 format!("disconnects instance {served} of {tenant}")
             }
-            Some(served) => format!("gives instance {served} the network and the quarantine that the backup has"),
-            None => format!("gives {host} the network and the quarantine that the backup has"),
+            Some(served) => format!("gives instance {served} the configuration that the backup has"),
+            None => format!("gives {host} the configuration that the backup has"),
         };
         if record.host.use_admin_network && self.may_have_unknown_data(record, dpu, held) {
             effect += &format!(", and has {host} ERASED");
