@@ -32,7 +32,7 @@ use prometheus_client::{
 use store::{Result, Store};
 use types::Timestamp;
 
-use crate::{api::forge::Notifier, boot::NeededFiles, priority::Lanes};
+use crate::{api::forge::Notifier, priority::Lanes};
 
 pub(crate) use boot::BootMetrics;
 pub(crate) use calls::Calls;
@@ -74,8 +74,8 @@ pub(crate) struct Sources {
     pub(crate) lanes: Arc<Lanes>,
     pub(crate) capacity: Capacity,
     pub(crate) boot: BootMetrics,
-    /// `None` without a boot service.
-    pub(crate) boot_files: Option<NeededFiles>,
+    /// It counts the files that the boot service lacks, and blocks.
+    pub(crate) count_missing_boot_files: Arc<dyn Fn() -> usize + Send + Sync>,
     pub(crate) drivers: DriverBoard,
     pub(crate) growth: app::retention::GrowthWatch,
     pub(crate) management: app::management::ManagementNetwork,
@@ -174,9 +174,9 @@ async fn open_site(registry: &mut Registry, sources: &Sources) -> Result<()> {
     let help = "Changes that wait for their turn at the database";
     registry.register("database_writers_queued", help, gauge(store.queued_writers() as u64));
     sources.boot.register(registry);
-    let needed = sources.boot_files.clone();
+    let count = Arc::clone(&sources.count_missing_boot_files);
     // The files may be on a network file system.
-    if let Ok(missing) = tokio::task::spawn_blocking(move || needed.map_or(0, |needed| needed.missing().len())).await {
+    if let Ok(missing) = tokio::task::spawn_blocking(move || count()).await {
         let help = "Files that are needed to boot, validate or install machines, and are missing or unusable";
         registry.register("boot_files_missing", help, gauge(missing as u64));
     }

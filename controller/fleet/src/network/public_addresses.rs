@@ -76,16 +76,10 @@ pub fn public_port(interfaces: &[InstanceInterface]) -> Option<&InstanceInterfac
         .find(|port| port.dpu_position == 0 && port.function == PortFunction::Physical && port.address.is_ipv4())
 }
 
-fn attached(record: &HostRecord) -> Option<AttachedAddresses> {
-    let instance = record.instance.as_ref()?;
-    let attached = AttachedAddresses::FINDING.of(record)?.value;
-    if attached.instance == instance.id { Some(attached) } else { None }
-}
-
 /// Returns the public addresses that are attached to a host's instance, in order.
 #[must_use]
 pub fn public_addresses(record: &HostRecord) -> Vec<Ipv4Addr> {
-    attached(record).map(|attached| attached.addresses).unwrap_or_default()
+    AttachedAddresses::of(record).map(|attached| attached.addresses).unwrap_or_default()
 }
 
 /// Adds a host's public addresses to the configuration of one of its DPUs. A port without a group or a source check gets
@@ -107,7 +101,7 @@ pub fn route_public_addresses(record: &HostRecord, config: &mut forge::ManagedHo
 #[must_use]
 pub fn awaits_only_public_addresses(record: &HostRecord) -> bool {
     let Some(instance) = &record.instance else { return false };
-    let Some(attached) = attached(record) else { return false };
+    let Some(attached) = AttachedAddresses::of(record) else { return false };
     if attached.version != instance.desired_instance_version || !instance.missing_dpus(&record.dpus).is_empty() {
         return false;
     }

@@ -6,7 +6,7 @@ use proto::{ConfigVersion, MachineId};
 use serde::{Deserialize, Serialize};
 use types::Timestamp;
 
-use super::typed_finding::TypedFinding;
+use super::{host_record::HostRecord, typed_finding::TypedFinding};
 use crate::ids::InstanceId;
 
 /// An address that a tenant has taken from a pool which the site's border routes.
@@ -74,6 +74,13 @@ pub struct AttachedAddresses {
 impl AttachedAddresses {
     /// The host's finding that stores the copy.
     pub const FINDING: TypedFinding<Self> = TypedFinding::named("network.public_addresses");
+
+    /// Returns the copy that counts for a host's instance.
+    pub(crate) fn of(record: &HostRecord) -> Option<Self> {
+        let instance = record.instance.as_ref()?;
+        let attached = Self::FINDING.of(record)?.value;
+        if attached.instance == instance.id { Some(attached) } else { None }
+    }
 
     /// Returns a copy without addresses, for an instance whose network has this version.
     #[must_use]

@@ -10,7 +10,7 @@ use super::{
     matching::{Quality, bmcs, inventory_serials, macs, names, part_of},
     query::{Query, endpoint},
 };
-use crate::{network::public_addresses, records::HostRecord};
+use crate::records::{AttachedAddresses, HostRecord};
 
 const SEPARATOR: char = '\0';
 
@@ -68,7 +68,8 @@ fn addresses(record: &HostRecord) -> impl Iterator<Item = IpAddr> {
     let of_dpus = record.dpu_numbers.values().flat_map(|its| [its.admin_address, its.loopback, its.intercept_vtep]);
     let interfaces = record.instance.iter().flat_map(|instance| instance.all_interfaces());
     let of_instance = interfaces.flat_map(|its| [Some(its.address), its.ipv6, its.vrf_loopback]);
-    of_bmcs.chain(of_dpus).chain(of_instance).flatten().chain(public_addresses(record).into_iter().map(IpAddr::from))
+    let public = AttachedAddresses::of(record).into_iter().flat_map(|attached| attached.addresses);
+    of_bmcs.chain(of_dpus).chain(of_instance).flatten().chain(public.map(IpAddr::from))
 }
 
 /// A collision only makes a search read one more record.

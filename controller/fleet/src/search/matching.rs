@@ -6,8 +6,7 @@ use super::query::{Query, endpoint};
 use crate::{
     hardware::HardwareSummary,
     ids::VpcId,
-    network::public_addresses,
-    records::{Dpu, HostRecord},
+    records::{AttachedAddresses, Dpu, HostRecord},
 };
 
 /// What of a host, a DPU or an instance has matched.
@@ -217,7 +216,9 @@ fn assigned_address(record: &HostRecord, address: IpAddr) -> Option<Match<'_>> {
             return Some(Match::exact(Field::Loopback, address.to_string(), record.dpu(id)));
         }
     }
-    if public_addresses(record).into_iter().any(|public| public == address) {
+    if AttachedAddresses::of(record)
+        .is_some_and(|attached| attached.addresses.into_iter().any(|public| public == address))
+    {
         return Some(Match::exact(Field::InstanceAddress, address.to_string(), None));
     }
     let interface = record.instance.as_ref()?.all_interfaces().find(|interface| interface.uses(address))?;

@@ -121,7 +121,10 @@ impl Built {
             lanes: Arc::clone(&process.lanes),
             capacity: Capacity::of(site.operations()),
             boot: self.boot_metrics.clone(),
-            boot_files: self.boot.as_ref().map(|boot| boot.needed.clone()),
+            count_missing_boot_files: {
+                let needed = self.boot.as_ref().map(|boot| boot.needed.clone());
+                Arc::new(move || needed.as_ref().map_or(0, |needed| needed.missing().len()))
+            },
             drivers: process.runner.board().clone(),
             growth: site.operations().growth().clone(),
             management: site.management().clone(),
