@@ -60,6 +60,10 @@ const HOLDINGS: &[&str] = &[
     "field forge.DpuHoldings 7 peer_prefixes string repeated",
     "field forge.DpuHoldings 8 unchanged_since string implicit",
     "field forge.DpuHoldings 9 public_addresses string repeated",
+    "field forge.DpuHoldings 10 filters forge.DpuFilters optional",
+    "message forge.DpuFilters",
+    "field forge.DpuFilters 1 is_quarantined bool implicit",
+    "field forge.DpuFilters 2 interfaces forge.FlatInterfaceConfig repeated",
 ];
 /// What this product adds to say more of an instance than NICo's states can.
 const ACTUAL_STATUS: &[&str] = &[
@@ -176,6 +180,7 @@ const ROLLOUTS: &[&str] = &[
     "field forge.RunningSoftware 11 routes_public_bridged bool implicit",
     "field forge.RunningSoftware 12 routes_public_routed bool implicit",
     "field forge.RunningSoftware 13 takes_vpc_nameservers bool implicit",
+    "field forge.RunningSoftware 14 has_crashed_on_probation bool implicit",
     "message forge.SiteServers",
     "field forge.SiteServers 1 nameservers string repeated",
     "field forge.SiteServers 2 ntp_servers string repeated",
