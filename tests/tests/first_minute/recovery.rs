@@ -108,7 +108,7 @@ async fn a_recovery_names_what_it_would_open_and_an_operator_closes_that_first()
     }
     assert!(!site.sitectl("public-address create new --tenant acme")?.0, "a paused site gives out no address");
     let said = site.must("resume --dry-run")?;
-    assert!(!said.contains("OPENS") && !said.contains("203.0.113."), "{said}");
+    assert!(!said.contains("OPENS") && !said.contains("the public address"), "{said}");
 
     for dpu in ["host-1-dpu0", "host-3-dpu0", "host-4-dpu0"] {
         assert!(said.contains(&format!("`dpu accept {dpu}`")), "{dpu} is still fenced: {said}");
