@@ -8,26 +8,26 @@ use super::{
 };
 use crate::machine::shortened;
 
-/// Whose password it is, and the password, as hdparm takes them.
+/// A password's owner (`u` for user, `m` for master) and its text, as hdparm takes them.
 type Password = [&'static str; 2];
 
-/// Secure erase needs a password, and removes it. It is fixed, so that a drive can be unlocked after a power cut.
+/// A secure erase needs a password, and removes it. This one is fixed, so a drive can be unlocked after a power cut.
 const OWN: Password = ["u", "rackgate"];
-/// What other tools' interrupted erases leave.
+/// An interrupted erase by another tool leaves this empty user password.
 const EMPTY: Password = ["u", "NULL"];
-/// What many drives are delivered with.
+/// Many drives are delivered with this empty master password.
 const EMPTY_MASTER: Password = ["m", "NULL"];
 const CONFIRMED: &str = "--yes-i-know-what-i-am-doing";
-/// The speed that hdparm itself expects of a secure erase.
+/// hdparm itself expects this speed of a secure erase.
 const ERASE_MEGABYTES_PER_SEC: u64 = 30;
 
-/// What `hdparm -I` says.
+/// The features of a drive, as `hdparm -I` prints them.
 struct Features {
-    /// Cryptographic erase, block erase and overwrite.
+    /// The flags say whether the drive offers cryptographic erase, block erase and overwrite.
     sanitize: [bool; 3],
-    /// A device configuration overlay can hide sectors.
+    /// The drive supports a device configuration overlay (DCO), which can hide sectors.
     has_overlay: bool,
-    /// The lines of the section `Security`, with single spaces.
+    /// These are the lines of the section `Security`, with single spaces between their words.
     security: Vec<String>,
 }
 
@@ -47,43 +47,51 @@ impl Features {
         self.security.iter().any(|line| line == state)
     }
 
-    /// The drive's longest estimate for a secure erase, from "2min for SECURITY ERASE UNIT. 8min for ENHANCED …".
+    /// Returns the drive's longest estimate for a secure erase. hdparm prints the estimates as
+    /// "2min for SECURITY ERASE UNIT. 8min for ENHANCED …".
     fn erase_secs(&self) -> u64 {
         let words = self.security.iter().flat_map(|line| line.split(' '));
         words.filter_map(|word| word.strip_suffix("min")?.parse::<u64>().ok()).max().unwrap_or(0) * 60
     }
 
-    /// Only sanitize and enhanced erase reach `hidden` sectors.
-    fn methods(&self, hidden: bool) -> Vec<Method> {
+    /// Returns the drive's methods, the strongest first. Only a sanitize and an enhanced erase reach hidden sectors.
+    fn methods(&self, has_hidden_sectors: bool) -> Vec<Method> {
+        let mut methods: Vec<Method> = Sanitize::offered(self.sanitize).map(Method::AtaSanitize).collect();
         let can_erase = self.security_is("supported");
-        let enhanced = can_erase && self.security_is("supported: enhanced erase");
-        Sanitize::offered(self.sanitize)
-            .map(Method::AtaSanitize)
-            .chain(enhanced.then_some(Method::AtaSecureErase { enhanced: true }))
-            .chain((can_erase && !hidden).then_some(Method::AtaSecureErase { enhanced: false }))
-            .chain((!hidden).then_some(Method::Overwrite))
-            .collect()
+        if can_erase && self.security_is("supported: enhanced erase") {
+            methods.push(Method::AtaSecureErase { enhanced: true });
+        }
+        if has_hidden_sectors {
+            return methods;
+        }
+        if can_erase {
+            methods.push(Method::AtaSecureErase { enhanced: false });
+        }
+        methods.push(Method::Overwrite);
+        methods
     }
 }
 
+/// Waits for an earlier sanitize, unlocks the drive, and exposes its hidden sectors. Returns its methods, the strongest
+/// first.
 pub(super) fn prepare(job: &Job) -> Result<Vec<Method>> {
     let features = Features::read(job)?;
     if features.sanitize.contains(&true) {
-        // A sanitize goes on after a power cut. Its result does not matter, as another follows.
+        // A sanitize goes on after a power cut. Its result does not matter, as another erase follows.
         job.tolerate("get its sanitize status", await_sanitize(job)).context("an earlier sanitize")?;
     }
     if features.security_is("enabled") {
         unlock(job, &features)?;
         job.rescan()?;
     }
-    let hidden = !reveal_sectors(job, &features)?;
-    let can_reach = features.sanitize.contains(&true)
+    let has_hidden_sectors = !reveal_sectors(job, &features)?;
+    let can_erase_hidden = features.sanitize.contains(&true)
         || (features.security_is("supported: enhanced erase") && !features.security_is("frozen"));
-    ensure!(!hidden || can_reach, "has a host protected area, and no method that erases it");
-    Ok(features.methods(hidden))
+    ensure!(!has_hidden_sectors || can_erase_hidden, "has a host protected area, and no method that erases it");
+    Ok(features.methods(has_hidden_sectors))
 }
 
-/// Removes a password that is known. A drive allows five wrong ones between power cycles.
+/// Removes the drive's password by trying the known ones. A drive allows five wrong passwords between power cycles.
 fn unlock(job: &Job, features: &Features) -> Result<()> {
     let has_password = || Features::read(job).map(|features| features.security_is("enabled"));
     for password in [OWN, EMPTY, EMPTY_MASTER] {
@@ -92,19 +100,26 @@ fn unlock(job: &Job, features: &Features) -> Result<()> {
             return Ok(());
         }
     }
-    // At the security level "maximum", the master password only erases.
-    let methods = features.methods(false).into_iter().filter(|method| job.order.accepts(*method));
-    for method in methods {
+    erase_as_master(job, features)?;
+    ensure!(!has_password()?, "has an ATA password that cannot be removed");
+    Ok(())
+}
+
+/// Tries the strongest secure erase that the site accepts, with the empty master password. At the security level
+/// "maximum", the master password cannot unlock a drive, but its erase removes the user password.
+fn erase_as_master(job: &Job, features: &Features) -> Result<()> {
+    let accepted = features.methods(false).into_iter().filter(|method| job.order.accepts(*method));
+    for method in accepted {
         if let Method::AtaSecureErase { enhanced } = method {
             job.tolerate("erase it as its master", erase_unit(job, features, EMPTY_MASTER, enhanced))?;
             break;
         }
     }
-    ensure!(!has_password()?, "has an ATA password that cannot be removed");
     Ok(())
 }
 
-/// Removes a host protected area and an overlay. Returns whether the kernel then reaches all sectors.
+/// Removes a host protected area and an overlay. Returns whether the kernel then reaches all sectors. A drive whose
+/// sector counts cannot be read is taken to hide none.
 fn reveal_sectors(job: &Job, features: &Features) -> Result<bool> {
     let report = |option: &str| {
         job.tolerate("look for hidden sectors", job.run("hdparm", &[option, &job.device]))
@@ -127,16 +142,20 @@ fn reveal_sectors(job: &Job, features: &Features) -> Result<bool> {
     Ok(job.volumes().iter().all(|volume| volume.bytes >= real.saturating_mul(volume.sector_bytes)))
 }
 
-/// The visible and the native sectors in the output of `hdparm -N`. If the controller returns no registers, it says 0/1.
+/// Parses the visible and the native sector count from the output of `hdparm -N`. Returns `None` for 0/1, which hdparm
+/// prints if the controller returns no registers.
 fn max_sectors(text: &str) -> Option<(u64, u64)> {
     let (visible, native) = text.split_once("= ")?.1.split_once(',')?.0.split_once('/')?;
-    Some((visible.parse().ok().filter(|sectors| *sectors > 0)?, native.parse().ok()?))
+    let visible: u64 = visible.parse().ok()?;
+    let native: u64 = native.parse().ok()?;
+    if visible > 0 { Some((visible, native)) } else { None }
 }
 
-/// The sectors in the output of `hdparm --dco-identify`, or else `native`. Some controllers return nonsense.
+/// Parses the sector count from the output of `hdparm --dco-identify`. Returns `native` if the count is missing or
+/// implausible, since some controllers return nonsense.
 fn real_sectors(text: &str, native: u64) -> u64 {
-    let told = text.lines().find_map(|line| line.trim().strip_prefix("Real max sectors: ")?.parse().ok());
-    told.filter(|sectors| (native.saturating_add(2)..1 << 40).contains(sectors)).unwrap_or(native)
+    let reported = text.lines().find_map(|line| line.trim().strip_prefix("Real max sectors: ")?.parse().ok());
+    reported.filter(|sectors| (native.saturating_add(2)..1 << 40).contains(sectors)).unwrap_or(native)
 }
 
 /// Fails if the drive would lock itself at its next start.
@@ -145,24 +164,28 @@ pub(super) fn check_no_password(job: &Job) -> Result<()> {
     Ok(())
 }
 
-/// hdparm repeats the password on its standard output, which no error carries.
+/// Runs an ATA security command for at most `secs`. hdparm repeats the password on its standard output, which no error
+/// carries.
 fn security(job: &Job, secs: u64, command: &str, [owner, password]: Password) -> Result<()> {
     let arguments = ["--user-master", owner, command, password, &job.device];
     job.output_within(secs, "hdparm", &arguments)?.success("hdparm").map(drop)
 }
 
 fn remove_password(job: &Job, password: Password) -> Result<()> {
-    // It unlocks first.
+    // hdparm unlocks the drive before it disables the password.
     job.tolerate("remove its password", security(job, job.order.stall_secs, "--security-disable", password)).map(drop)
 }
 
-/// It tells no progress, and drives' estimates are often too short.
+/// Runs SECURITY ERASE UNIT. Its timeout is generous, since the command reports no progress and drives' estimates are
+/// often too short.
 fn erase_unit(job: &Job, features: &Features, password: Password, enhanced: bool) -> Result<()> {
     let bytes = job.volumes().iter().map(|volume| volume.bytes).sum();
     let secs = job.order.limit_by_size(bytes, ERASE_MEGABYTES_PER_SEC).max(2 * features.erase_secs());
     security(job, secs, if enhanced { "--security-erase-enhanced" } else { "--security-erase" }, password)
 }
 
+/// Sets the password that a secure erase needs, and erases the drive. If the erase fails, it tries to remove
+/// the password again.
 pub(super) fn secure_erase(job: &Job, enhanced: bool) -> Result<()> {
     let features = Features::read(job)?;
     ensure!(!features.security_is("frozen"), "the host's firmware has frozen the drive's security");
@@ -174,6 +197,7 @@ pub(super) fn secure_erase(job: &Job, enhanced: bool) -> Result<()> {
     erased
 }
 
+/// Starts a sanitize and waits for its end. It fails unless the drive reports success.
 pub(super) fn sanitize(job: &Job, kind: Sanitize) -> Result<()> {
     let action: &[&str] = match kind {
         Sanitize::Crypto => &["--sanitize-crypto-scramble"],
@@ -186,12 +210,13 @@ pub(super) fn sanitize(job: &Job, kind: Sanitize) -> Result<()> {
     Ok(())
 }
 
-/// The status of the last sanitize, once none is in progress.
+/// Waits until no sanitize is in progress, and returns the status of the last one.
 fn await_sanitize(job: &Job) -> Result<String> {
     job.follow(|| {
         let status = job.run("hdparm", &["--sanitize-status", &job.device])?;
         let digits = status.split_once("Progress: 0x").and_then(|(_, rest)| rest.split_whitespace().next());
         let done = digits.and_then(|digits| u32::from_str_radix(digits, 16).ok());
+        // SD2 is the ATA state "Sanitize Operation In Progress".
         Ok(if status.contains("SD2") { Background::Busy(done) } else { Background::Ended(status) })
     })
 }

@@ -1,4 +1,4 @@
-//! The course of one disk's wipe: preparation, then method after method, each between markers and their verification.
+//! Wipes one disk: it prepares the drive, and then tries method after method until one passes verification.
 
 use anyhow::{Context, Result, bail, ensure};
 
@@ -15,25 +15,29 @@ use crate::{
     machine::shortened,
 };
 
-/// Of one method's failure in a disk's error, which has room for those of all.
+/// Each method's failure is cut to this length, so that a disk's error has room for the failures of all methods.
 const MAX_FAILURE_BYTES: usize = 150;
 
-/// Leaves the result in the job's record.
+/// Wipes the job's disk, and leaves the result in the job's record.
 pub(super) fn wipe(job: &Job) {
     job.record.describe(job.disk.describe(&job.machine));
-    let wiped = opal::check(job).and_then(|locking| match locking {
-        Some(locking) => try_methods(job).context(locking),
-        None => try_methods(job),
-    });
-    match wiped {
+    match check_locking_and_erase(job) {
         Ok(verified_samples) => job.record.succeed(verified_samples),
         Err(error) => job.fail(&format!("{error:#}")),
     }
 }
 
-/// Returns the number of verified samples.
+/// Returns the number of verified samples. If the drive's TCG locking is turned on, any error says so.
+fn check_locking_and_erase(job: &Job) -> Result<u32> {
+    match opal::check(job)? {
+        Some(locking_advice) => try_methods(job).context(locking_advice),
+        None => try_methods(job),
+    }
+}
+
+/// Tries the accepted methods, the strongest first, until one passes. Returns the number of verified samples.
 fn try_methods(job: &Job) -> Result<u32> {
-    let mut offered = prepare(job)?;
+    let offered = prepare(job)?;
     let mut failures = Vec::new();
     for method in job.order.choose(&offered)? {
         job.record.begin(method);
@@ -46,24 +50,29 @@ fn try_methods(job: &Job) -> Result<u32> {
                 return Ok(verified_samples);
             }
             Err(error) if error.is::<Stalled>() => return Err(error.context(method)),
-            Err(error) => {
-                let reason = format!("{error:#}");
-                job.say(format_args!("{method}: {reason}"));
-                if !error.is::<NotOffered>() {
-                    job.record.refuse(method, &reason);
-                }
-                failures.push(shortened(&format!("{method}: {reason}"), MAX_FAILURE_BYTES));
-            }
+            Err(error) => failures.push(note_failure(job, method, &error)),
         }
     }
-    offered.retain(|method| !job.order.accepts(*method));
-    if !offered.is_empty() {
-        failures.insert(0, format!("no method is left, as the site does not accept {}", names(&offered)));
+    let unaccepted: Vec<Method> = offered.into_iter().filter(|method| !job.order.accepts(*method)).collect();
+    if !unaccepted.is_empty() {
+        failures.insert(0, format!("no method is left, as the site does not accept {}", names(&unaccepted)));
     }
     bail!("{}", failures.join("; "))
 }
 
-/// Undoes what an interrupted wipe or a tenant has left. Returns the methods that reach all data, the strongest first.
+/// Logs a method's failure, and records it as a refusal if the disk offers the method. Returns its text for the disk's
+/// error.
+fn note_failure(job: &Job, method: Method, error: &anyhow::Error) -> String {
+    let reason = format!("{error:#}");
+    job.say(format_args!("{method}: {reason}"));
+    if !error.is::<NotOffered>() {
+        job.record.refuse(method, &reason);
+    }
+    shortened(&format!("{method}: {reason}"), MAX_FAILURE_BYTES)
+}
+
+/// Undoes what an interrupted wipe or a tenant has left. Returns the methods that suit the drive, the strongest first,
+/// whether or not the site accepts them.
 fn prepare(job: &Job) -> Result<Vec<Method>> {
     match job.disk.interface {
         Interface::Nvme => nvme::prepare(job),
@@ -73,18 +82,12 @@ fn prepare(job: &Job) -> Result<Vec<Method>> {
     }
 }
 
+/// Writes markers, erases the disk, and checks that the markers are gone. Returns the number of verified samples.
 fn erase_and_verify(job: &Job, method: Method) -> Result<u32> {
-    let marked = match mark(job) {
-        Ok(marked) => marked,
-        Err(error) if method == Method::Overwrite => return Err(error),
-        // After a failed sanitize, a drive refuses I/O until one succeeds. That one cannot be verified, so another follows.
-        Err(error) => {
-            erase(job, method).with_context(|| format!("{error:#}"))?;
-            job.rescan()?;
-            mark(job)?
-        }
-    };
-    marked.iter().try_for_each(|(volume, markers)| check_other_paths(job, volume, markers))?;
+    let marked = mark_with_recovery(job, method)?;
+    for (volume, markers) in &marked {
+        check_other_paths(job, volume, markers)?;
+    }
     erase(job, method)?;
     if job.disk.interface == Interface::Sata {
         ata::check_no_password(job)?;
@@ -92,23 +95,42 @@ fn erase_and_verify(job: &Job, method: Method) -> Result<u32> {
     marked.iter().map(|(volume, markers)| open(job, volume, false)?.verify_erased(markers)).sum()
 }
 
+/// Writes the markers. If that fails and `method` is a command of the drive, it erases the disk and writes them again.
+///
+/// After a failed sanitize, a drive refuses I/O until a sanitize succeeds. The erase here has no markers and cannot be
+/// verified, so the caller still has to erase the disk.
+fn mark_with_recovery(job: &Job, method: Method) -> Result<Vec<(Volume, Markers)>> {
+    match mark(job) {
+        Ok(marked) => Ok(marked),
+        Err(error) if method == Method::Overwrite => Err(error),
+        Err(error) => {
+            erase(job, method).with_context(|| format!("{error:#}"))?;
+            job.rescan()?;
+            mark(job)
+        }
+    }
+}
+
+/// Opens a volume, unless the wipe has been given up.
 fn open(job: &Job, volume: &Volume, write: bool) -> Result<Blocks> {
     job.go_on()?;
     ensure!(!write || !job.is_read_only(), "is write-protected");
     Blocks::open(&job.machine, volume, write)
 }
 
+/// Writes markers to each volume. A disk without a volume fails, since no erase of it could be verified.
 fn mark(job: &Job) -> Result<Vec<(Volume, Markers)>> {
     let volumes = job.volumes();
     ensure!(!volumes.is_empty(), "has no block device");
     volumes.into_iter().map(|volume| open(job, &volume, true)?.mark().map(|markers| (volume, markers))).collect()
 }
 
-/// Two drives that only claim the same identity must not pass for one. A path on standby cannot be read.
+/// Fails if another path to the disk lacks the markers: it leads to a second drive that only claims the same identity.
+/// A path that cannot be read is skipped, since it may be on standby.
 fn check_other_paths(job: &Job, volume: &Volume, markers: &Markers) -> Result<()> {
     for name in &job.disk.other_paths {
         let path = open(job, &Volume { name: name.clone(), ..volume.clone() }, false);
-        let is_marked = job.tolerate("read its other path", path.and_then(|path| path.has(markers)))?;
+        let is_marked = job.tolerate("read its other path", path.and_then(|blocks| blocks.has(markers)))?;
         ensure!(is_marked != Some(false), "{name} has the same serial and WWID, but is another drive");
     }
     Ok(())
@@ -125,19 +147,22 @@ fn erase(job: &Job, method: Method) -> Result<()> {
     }
 }
 
+/// Writes zeros over every volume, and records the progress.
 fn overwrite(job: &Job) -> Result<()> {
     let volumes = job.volumes();
-    let (total, mut done) = (volumes.iter().map(|volume| volume.bytes).sum::<u64>(), 0);
-    volumes.iter().try_for_each(|volume| {
+    let total_bytes: u64 = volumes.iter().map(|volume| volume.bytes).sum();
+    let mut written_bytes = 0;
+    for volume in &volumes {
         open(job, volume, true)?.overwrite(|bytes| {
-            done += bytes;
-            job.record.set_percent((done * 100 / total).try_into().ok());
+            written_bytes += bytes;
+            job.record.set_percent((written_bytes * 100 / total_bytes).try_into().ok());
             job.go_on()
-        })
-    })
+        })?;
+    }
+    Ok(())
 }
 
-/// An erase can leave random bytes, which the installer would take for data.
+/// Zeroes both ends of each volume. An erase can leave random bytes there, which the installer would take for data.
 fn blank_ends(job: &Job) -> Result<()> {
     job.volumes().iter().try_for_each(|volume| open(job, volume, true)?.blank_ends())
 }

@@ -1,4 +1,4 @@
-//! One disk's wipe as its steps see it: programs and waits that have time limits, and its log.
+//! Gives the steps of one disk's wipe their tools: programs and waits that have time limits, and a log.
 
 use std::{collections::BTreeSet, fmt, fs, io, time::Instant};
 
@@ -11,12 +11,12 @@ use crate::{
 };
 
 const POLL_SECS: u64 = 2;
-/// A drive can miss some questions for its progress, as when its controller is reset.
+/// Polling ends after so many failures in a row. A drive can miss a few polls, as when its controller is reset.
 const MAX_FAILED_POLLS: u32 = 5;
-/// How long the kernel may take to show a change of a drive.
+/// The kernel may take this long to show a change of a drive.
 const KERNEL_SECS: u64 = 30;
 
-/// There was no progress for so many seconds. The drive is still busy, so no other method is tried.
+/// The drive has made no progress for so many seconds. It is still busy, so no other method is tried.
 #[derive(Debug)]
 pub(super) struct Stalled(u64);
 
@@ -28,21 +28,23 @@ impl fmt::Display for Stalled {
 
 impl std::error::Error for Stalled {}
 
-/// What a drive says of work in its background.
+/// The state of a drive's background operation, such as a sanitize.
 pub(super) enum Background<T> {
-    /// How much is done, of [`WHOLE`], if it tells.
+    /// The operation is running. The value is its progress out of [`WHOLE`], if the drive reports any.
     Busy(Option<u32>),
+    /// The operation has ended with this status, which need not be a success.
     Ended(T),
 }
 
-/// NVMe, ATA and SCSI all tell progress as a fraction of this.
+/// NVMe, ATA and SCSI all report progress as a fraction of this.
 pub(super) const WHOLE: u32 = 1 << 16;
 
+/// The wipe of one disk. Its clones share one [`Record`].
 #[derive(Clone)]
 pub(super) struct Job {
     pub(super) machine: Machine,
     pub(super) disk: Disk,
-    /// The disk's node in `/dev`.
+    /// This is the path of the disk's node in `/dev`.
     pub(super) device: String,
     pub(super) order: Order,
     pub(super) record: Record,
@@ -54,26 +56,30 @@ impl Job {
         Self { machine: machine.clone(), device: machine.device(&disk.name), disk, order: order.clone(), record }
     }
 
+    /// Logs a message under the disk's serial and name.
     pub(super) fn say(&self, message: impl fmt::Display) {
         self.machine.log(format_args!("disk {} ({}): {message}", self.disk.serial, self.disk.name));
     }
 
+    /// Logs an error and makes it the disk's result, unless the disk has a result already.
     pub(super) fn fail(&self, error: &str) {
         self.say(format_args!("not wiped: {error}"));
         self.record.fail(error);
     }
 
+    /// Fails the disk if its thread has missed a heartbeat. The thread that reports calls this as a watchdog.
     pub(super) fn end_if_overdue(&self) {
         if let Some(secs) = self.record.overdue() {
             self.fail(&format!("{}: the drive does not respond", Stalled(secs)));
         }
     }
 
-    /// A sign of life. It fails once the disk is given up, so that a thread that wakes up late touches it no more.
+    /// Records a heartbeat. It fails once the disk is given up, so a thread that wakes up late leaves the disk alone.
     pub(super) fn go_on(&self) -> Result<()> {
         self.allow(self.order.stall_secs)
     }
 
+    /// Records a heartbeat, and allows `secs` until the next one. It fails if the disk has a result already.
     fn allow(&self, secs: u64) -> Result<()> {
         ensure!(self.record.allow(secs), Stalled(secs));
         Ok(())
@@ -104,12 +110,12 @@ impl Job {
         self.output(program, arguments)?.success(program)
     }
 
-    /// [`Self::bytes`] as text.
+    /// Runs a program like [`Self::bytes`], and returns what it prints as text.
     pub(super) fn run(&self, program: &str, arguments: &[&str]) -> Result<String> {
         Ok(String::from_utf8_lossy(&self.bytes(program, arguments)?).into_owned())
     }
 
-    /// Logs the failure of a step that the wipe can do without. Only a stall stays an error.
+    /// Logs the failure of a step that the wipe can do without, and returns `None` for it. Only a stall stays an error.
     pub(super) fn tolerate<T>(&self, action: impl fmt::Display, result: Result<T>) -> Result<Option<T>> {
         match result {
             Err(error) if !error.is::<Stalled>() => {
@@ -120,29 +126,30 @@ impl Job {
         }
     }
 
+    /// Sleeps for `secs`, which do not count towards the watchdog's time limit.
     pub(super) fn pause(&self, secs: u64) -> Result<()> {
         self.allow(secs + self.order.stall_secs)?;
         self.machine.pause(secs);
         self.go_on()
     }
 
-    /// Asks until the drive has ended its work. Only a figure that it has not told before is progress.
-    pub(super) fn follow<T>(&self, mut ask: impl FnMut() -> Result<Background<T>>) -> Result<T> {
-        let (mut told, mut failures) = (BTreeSet::new(), 0);
-        let (mut since, mut paused_secs) = (Instant::now(), 0);
+    /// Polls until the drive has ended its background operation, and returns the operation's status. It fails if the
+    /// drive stalls, or if too many polls in a row fail.
+    pub(super) fn follow<T>(&self, mut poll: impl FnMut() -> Result<Background<T>>) -> Result<T> {
+        let mut stall_timer = StallTimer::start();
+        let mut failures = 0;
         let mut percent = None;
         loop {
-            match ask() {
+            match poll() {
                 Ok(Background::Ended(result)) => {
                     self.record.set_percent(None);
                     return Ok(result);
                 }
                 Ok(Background::Busy(done)) => {
-                    (failures, percent) = (0, done.map(|done| (done.min(WHOLE) * 100 + WHOLE / 2) / WHOLE));
+                    failures = 0;
+                    percent = done.map(rounded_percent);
                     self.record.set_percent(percent);
-                    if told.insert(done) {
-                        (since, paused_secs) = (Instant::now(), 0);
-                    }
+                    stall_timer.observe(done);
                 }
                 Err(error) if failures + 1 == MAX_FAILED_POLLS => return Err(error),
                 Err(error) => {
@@ -150,16 +157,16 @@ impl Job {
                     self.tolerate::<()>("get its progress", Err(error))?;
                 }
             }
-            if failures == 0 && since.elapsed().as_secs().max(paused_secs) >= self.order.stall_secs {
+            if failures == 0 && stall_timer.secs() >= self.order.stall_secs {
                 let place = percent.map_or("is still busy".to_owned(), |percent| format!("stays at {percent} %"));
                 return Err(anyhow::Error::msg(place).context(Stalled(self.order.stall_secs)));
             }
             self.pause(POLL_SECS)?;
-            paused_secs += POLL_SECS;
+            stall_timer.paused_secs += POLL_SECS;
         }
     }
 
-    /// Waits a while for a change that is under way; returns whether it has come.
+    /// Waits up to [`KERNEL_SECS`] for a change that is under way. Returns whether the change has come.
     pub(super) fn wait_until(&self, mut has_come: impl FnMut() -> Result<bool>) -> Result<bool> {
         for _ in 0..KERNEL_SECS {
             if has_come()? {
@@ -170,7 +177,7 @@ impl Job {
         has_come()
     }
 
-    /// Has the kernel read capacity, sector size and write protection again, on each path.
+    /// Makes the kernel read the disk's capacity, sector size and write protection again, on each path.
     pub(super) fn rescan(&self) -> Result<()> {
         if self.disk.interface == Interface::Nvme {
             self.tolerate("rescan it", self.run("nvme", &["ns-rescan", &self.device]))?;
@@ -184,8 +191,41 @@ impl Job {
         Ok(())
     }
 
-    /// Whether the kernel takes a volume for write-protected.
+    /// Returns whether the kernel regards any of the disk's volumes as write-protected.
     pub(super) fn is_read_only(&self) -> bool {
         self.volumes().iter().any(|volume| self.machine.text(format!("sys/block/{}/ro", volume.name)) == "1")
     }
+}
+
+/// Measures how long a background operation has made no progress.
+struct StallTimer {
+    /// The drive has reported these values. Only a new value counts as progress.
+    reported: BTreeSet<Option<u32>>,
+    last_progress: Instant,
+    /// The job has paused this long since the last progress. A simulated machine's pauses take no real time.
+    paused_secs: u64,
+}
+
+impl StallTimer {
+    fn start() -> Self {
+        Self { reported: BTreeSet::new(), last_progress: Instant::now(), paused_secs: 0 }
+    }
+
+    /// Restarts the timer if the drive has not reported `done` before.
+    fn observe(&mut self, done: Option<u32>) {
+        if self.reported.insert(done) {
+            self.last_progress = Instant::now();
+            self.paused_secs = 0;
+        }
+    }
+
+    /// Returns the seconds since the last progress.
+    fn secs(&self) -> u64 {
+        self.last_progress.elapsed().as_secs().max(self.paused_secs)
+    }
+}
+
+/// Converts progress out of [`WHOLE`] to the nearest percent.
+fn rounded_percent(done: u32) -> u32 {
+    (done.min(WHOLE) * 100 + WHOLE / 2) / WHOLE
 }

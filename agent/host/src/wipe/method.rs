@@ -1,8 +1,8 @@
-//! The ways to erase a disk.
+//! Names the methods that erase a disk.
 
 use std::fmt;
 
-/// How a sanitize command erases. It reaches all media of a drive, spare blocks and caches included.
+/// The action of a sanitize command. Each action reaches all media of a drive, spare blocks and caches included.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Sanitize {
     Crypto,
@@ -11,9 +11,10 @@ pub(super) enum Sanitize {
 }
 
 impl Sanitize {
-    /// The offered ones, by flags in the order of the variants.
+    /// Returns the actions whose flag is set, the strongest first. The flags are in the order of the variants.
     pub(super) fn offered(flags: [bool; 3]) -> impl Iterator<Item = Self> {
-        [Self::Crypto, Self::Block, Self::Overwrite].into_iter().zip(flags).filter_map(|(kind, is)| is.then_some(kind))
+        let kinds = [Self::Crypto, Self::Block, Self::Overwrite];
+        kinds.into_iter().zip(flags).filter(|(_, is_offered)| *is_offered).map(|(kind, _)| kind)
     }
 }
 
@@ -28,11 +29,11 @@ pub(super) enum Method {
         enhanced: bool,
     },
     ScsiSanitize(Sanitize),
-    /// Zeros from the host, which reach only addressable blocks.
+    /// The host writes zeros, which reach only the addressable blocks.
     Overwrite,
 }
 
-/// The name in reports.
+/// Writes the name that reports and the site's accepted methods use.
 impl fmt::Display for Method {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let name = |kind: &Sanitize| match kind {
@@ -53,7 +54,7 @@ impl fmt::Display for Method {
     }
 }
 
-/// A list for a message.
+/// Joins the names of methods with commas, for a message.
 pub(super) fn names(methods: &[Method]) -> String {
     methods.iter().map(Method::to_string).collect::<Vec<_>>().join(", ")
 }

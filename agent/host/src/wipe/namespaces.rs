@@ -1,6 +1,7 @@
-//! Gives an NVMe drive the namespace that a tenant expects: one, of all capacity, writable, with plain sectors of 512 bytes.
+//! Gives an NVMe drive the namespace that a tenant expects: one, of all capacity, writable, with plain sectors of 512
+//! bytes.
 //!
-//! That comes before the erase, so that nothing in a detached or deleted namespace escapes erase and verification.
+//! This step comes before the erase, so that nothing in a detached or deleted namespace escapes erase and verification.
 
 use std::iter;
 
@@ -14,26 +15,16 @@ use super::{
 };
 use crate::nvme::{BINARY, Identity, Namespace};
 
-/// A drive may be unable to allocate this part of its capacity.
+/// A drive may be unable to allocate one in so many bytes of its capacity.
 const UNALLOCATABLE_PART: u64 = 10_000;
 const MIB: u64 = 1 << 20;
 
-/// Returns what stays out of the host's reach, if anything.
+/// Attaches all namespaces, makes them writable, and formats or replaces them where that is needed. If it finds that
+/// some capacity stays out of the host's reach, it returns a message that says so.
 pub(super) fn restore(job: &Job, identity: Identity) -> Result<Option<String>> {
-    let mut ids = Ids::read(job, identity)?;
-    if ids.attached.len() < ids.all.len() {
-        for id in ids.all.iter().filter(|id| !ids.attached.contains(id)) {
-            job.tolerate(format_args!("attach the namespace {id}"), attach(job, identity, *id))?;
-        }
-        ids = Ids::read(job, identity)?;
-        job.rescan()?;
-    }
-    for volume in job.volumes().iter().filter(|_| identity.has_reservations()) {
-        job.tolerate(format_args!("clear the reservations of {}", volume.name), clear_reservations(job, &volume.name))?;
-    }
-    if identity.can_protect_from_writes() {
-        ids.attached.iter().try_for_each(|id| unprotect(job, *id))?;
-    }
+    let mut ids = attach_all(job, identity)?;
+    make_writable(job, identity, &ids.attached)?;
+
     let is_whole = ids.all.len() == 1
         && ids.attached == ids.all
         && identity.unallocated_bytes <= identity.total_bytes / UNALLOCATABLE_PART;
@@ -52,15 +43,48 @@ pub(super) fn restore(job: &Job, identity: Identity) -> Result<Option<String>> {
             }
         }
     }
+
     ensure!(!ids.all.is_empty(), "has no namespace, and tells no capacity for a new one");
     let are_shown = job.wait_until(|| Ok(job.volumes().len() >= ids.all.len()))?;
-    Ok((!are_shown).then(|| "has a namespace that cannot be attached or read".to_owned()))
+    if !are_shown {
+        return Ok(Some("has a namespace that cannot be attached or read".to_owned()));
+    }
+    Ok(None)
+}
+
+/// Tries to attach each detached namespace, and returns the ids as they are afterwards.
+fn attach_all(job: &Job, identity: Identity) -> Result<Ids> {
+    let mut ids = Ids::read(job, identity)?;
+    if ids.attached.len() < ids.all.len() {
+        for id in ids.all.iter().filter(|id| !ids.attached.contains(id)) {
+            job.tolerate(format_args!("attach the namespace {id}"), attach(job, identity, *id))?;
+        }
+        ids = Ids::read(job, identity)?;
+        job.rescan()?;
+    }
+    Ok(ids)
+}
+
+/// Clears the reservations and the write protection of the attached namespaces, if the drive has those features.
+fn make_writable(job: &Job, identity: Identity, attached: &[u32]) -> Result<()> {
+    if identity.has_reservations() {
+        for volume in job.volumes() {
+            let cleared = clear_reservations(job, &volume.name);
+            job.tolerate(format_args!("clear the reservations of {}", volume.name), cleared)?;
+        }
+    }
+    if identity.can_protect_from_writes() {
+        for id in attached {
+            unprotect(job, *id)?;
+        }
+    }
+    Ok(())
 }
 
 /// The ids of a drive's namespaces.
 struct Ids {
     all: Vec<u32>,
-    /// To the controller that gets the commands.
+    /// These namespaces are attached to the controller that gets the commands.
     attached: Vec<u32>,
 }
 
@@ -74,6 +98,7 @@ impl Ids {
     }
 }
 
+/// Lists all namespaces, attached or not.
 fn allocated(job: &Job) -> Result<Vec<u32>> {
     list(job, &["--all"]).context("cannot list its namespaces")
 }
@@ -109,7 +134,8 @@ fn attach(job: &Job, identity: Identity, id: u32) -> Result<()> {
     command(job, "attach-ns", id, &[&format!("--controllers={}", identity.controller_id)]).map(drop)
 }
 
-/// A reservation can outlast a power cycle, and makes the drive refuse writes and erases. Only a registrant may clear it.
+/// Clears a volume's reservation, which can outlast a power cycle and makes the drive refuse writes and erases. It
+/// registers a key first, since only a registrant may clear a reservation.
 fn clear_reservations(job: &Job, volume: &str) -> Result<()> {
     let device = job.machine.device(volume);
     let run = |name: &str, options: &[&str]| job.run("nvme", &[&[name, &device][..], options].concat());
@@ -120,7 +146,7 @@ fn clear_reservations(job: &Job, volume: &str) -> Result<()> {
     run("resv-release", &["--rrela=1", "--crkey=1"]).map(drop)
 }
 
-/// One protected namespace makes the drive refuse a sanitize.
+/// Removes a namespace's write protection. One protected namespace makes the drive refuse a sanitize.
 fn unprotect(job: &Job, id: u32) -> Result<()> {
     if !read(job, id)?.is_write_protected {
         return Ok(());
@@ -132,9 +158,10 @@ fn unprotect(job: &Job, id: u32) -> Result<()> {
     job.wait_until(|| Ok(!job.is_read_only())).map(drop)
 }
 
-/// Formats each namespace that has a plainer format than its own. Returns whether none is left.
+/// Formats each namespace for which the drive offers a plainer LBA format. Returns false if one of those formats fails.
 fn make_plain(job: &Job, identity: Identity, ids: &[u32]) -> Result<bool> {
-    let (mut are_plain, mut changed_to) = (true, None);
+    let mut are_plain = true;
+    let mut changed_to = None;
     for id in ids {
         let Some(namespace) = job.tolerate(format_args!("identify the namespace {id}"), read(job, *id))? else {
             continue;
@@ -153,32 +180,52 @@ fn make_plain(job: &Job, identity: Identity, ids: &[u32]) -> Result<bool> {
         }
     }
     if let Some(sector_bytes) = changed_to {
-        job.rescan()?;
-        let is_shown = job.wait_until(|| {
-            let volumes = job.volumes();
-            Ok(!volumes.is_empty() && volumes.iter().all(|new| new.bytes > 0 && new.sector_bytes == sector_bytes))
-        })?;
+        let is_shown = await_sector_size(job, sector_bytes)?;
         ensure!(is_shown || ids.len() > 1, "the kernel does not show the new sector size");
     }
     Ok(are_plain)
 }
 
-/// Replaces all namespaces by one. Returns `false` if the drive keeps an old one.
+/// Rescans the drive, and waits until the kernel shows all its volumes with this sector size. Returns whether it does.
+fn await_sector_size(job: &Job, sector_bytes: u64) -> Result<bool> {
+    job.rescan()?;
+    job.wait_until(|| {
+        let volumes = job.volumes();
+        Ok(!volumes.is_empty() && volumes.iter().all(|volume| volume.bytes > 0 && volume.sector_bytes == sector_bytes))
+    })
+}
+
+/// Replaces all namespaces by one. Returns false if the drive keeps an old one.
 fn replace(job: &Job, identity: Identity, ids: &Ids) -> Result<bool> {
     job.say(format_args!("replacing its namespaces {:?} by one", ids.all));
     // Namespaces can have keys of their own, which deleting them need not destroy.
     if identity.can_format_cryptographically() && job.order.accepts(Method::NvmeFormat { crypto: true }) {
         job.tolerate("format the old namespaces", nvme_format::format(job, true))?;
     }
-    for id in &ids.all {
+    let are_deleted = delete_all(job, &ids.all)?;
+    job.rescan()?;
+    if !are_deleted {
+        return Ok(false);
+    }
+    create_and_attach(job, identity)?;
+    Ok(true)
+}
+
+/// Deletes the namespaces in turn. Returns false at the first one that the drive does not delete.
+fn delete_all(job: &Job, ids: &[u32]) -> Result<bool> {
+    for id in ids {
         let deleted = job.tolerate(format_args!("delete the namespace {id}"), command(job, "delete-ns", *id, &[]))?;
         if deleted.is_none() {
-            return job.rescan().map(|()| false);
+            return Ok(false);
         }
     }
-    job.rescan()?;
+    Ok(true)
+}
+
+/// Gives an emptied drive its one namespace, and waits until the kernel shows it. `identity` was read before the old
+/// namespaces were deleted.
+fn create_and_attach(job: &Job, identity: Identity) -> Result<()> {
     // Some drives free the capacity in the background.
-    let nearly = |bytes: u64| bytes - bytes / 100;
     job.wait_until(
         || Ok(identify(job)?.unallocated_bytes >= nearly(identity.total_bytes) && job.volumes().is_empty()),
     )?;
@@ -191,21 +238,27 @@ fn replace(job: &Job, identity: Identity, ids: &Ids) -> Result<bool> {
     // A drive may round the size to its granularity.
     let is_shown = job.wait_until(|| Ok(matches!(&job.volumes()[..], [volume] if volume.bytes >= nearly(bytes))))?;
     ensure!(is_shown, "the new namespace does not appear");
-    Ok(true)
+    Ok(())
+}
+
+/// Returns 99 % of a size.
+fn nearly(bytes: u64) -> u64 {
+    bytes - bytes / 100
 }
 
 /// Makes the largest namespace that the drive allows, and returns its size.
 fn create(job: &Job, capacity: u64, earlier: u64) -> Result<u64> {
     let mut refusals: Vec<String> = Vec::new();
     for (bytes, sector) in attempts(capacity, earlier) {
-        let [size, capacity] = ["nsze", "ncap"].map(|name| format!("--{name}={}", bytes / sector));
-        match job.run("nvme", &["create-ns", &job.device, &size, &capacity, &format!("--block-size={sector}")]) {
+        let nsze = format!("--nsze={}", bytes / sector);
+        let ncap = format!("--ncap={}", bytes / sector);
+        match job.run("nvme", &["create-ns", &job.device, &nsze, &ncap, &format!("--block-size={sector}")]) {
             Ok(_) => {
                 job.say(format_args!("made a namespace of {bytes} bytes, with sectors of {sector}"));
                 return Ok(bytes);
             }
             Err(error) if error.is::<Stalled>() => return Err(error),
-            // The same words for a hundred sizes would fill the log.
+            // Each error is logged once, since the same error for a hundred sizes would fill the log.
             Err(error) if refusals.contains(&format!("{error:#}")) => {}
             Err(error) => {
                 job.say(format_args!("cannot make a namespace of {bytes} bytes, with sectors of {sector}: {error:#}"));
@@ -216,18 +269,26 @@ fn create(job: &Job, capacity: u64, earlier: u64) -> Result<u64> {
     Err(anyhow!("{}", refusals.join("; ")))
 }
 
-/// Sizes and sector sizes to ask for, the best first: all `capacity`, what was allocated `earlier`, and ever smaller
-/// and rounder ones. Disk images are made for sectors of 512 bytes, so those are worth a hundredth of the capacity.
+/// Returns the pairs of size and sector size to ask for, the best first. Disk images are made for sectors of 512 bytes,
+/// so up to a hundredth of the capacity is given up to get those.
 fn attempts(capacity: u64, earlier: u64) -> Vec<(u64, u64)> {
+    let sizes = candidate_sizes(capacity, earlier);
+    let (large, small) = sizes.split_at(sizes.partition_point(|bytes| *bytes >= nearly(capacity)));
+    let large = [512, 4096].into_iter().flat_map(|sector| large.iter().map(move |bytes| (*bytes, sector)));
+    let small = small.iter().flat_map(|bytes| [(*bytes, 512), (*bytes, 4096)]);
+    large.chain(small).collect()
+}
+
+/// Returns the sizes to ask for, the largest first: the whole `capacity`, what was allocated `earlier`, and ever
+/// smaller and rounder sizes.
+fn candidate_sizes(capacity: u64, earlier: u64) -> Vec<u64> {
     let steps = iter::successors(Some(MIB), |step| Some(step * 2)).take_while(|step| *step <= capacity / 256);
     let slightly_less = steps.map(|step| (capacity / step - 1) * step);
     let step = (capacity / 128).next_power_of_two().max(8192) / 2;
     let much_less = (1..=capacity / step).map(|steps| steps * step);
     let mut sizes: Vec<u64> = [capacity, earlier].into_iter().chain(slightly_less).chain(much_less).collect();
     sizes.retain(|bytes| *bytes >= 4096);
-    sizes.sort_unstable_by(|one, other| other.cmp(one));
+    sizes.sort_unstable_by(|left_size, right_size| right_size.cmp(left_size));
     sizes.dedup();
-    let (large, small) = sizes.split_at(sizes.partition_point(|bytes| *bytes >= capacity - capacity / 100));
-    let large = [512, 4096].into_iter().flat_map(|sector| large.iter().map(move |bytes| (*bytes, sector)));
-    large.chain(small.iter().flat_map(|bytes| [(*bytes, 512), (*bytes, 4096)])).collect()
+    sizes
 }

@@ -10,9 +10,12 @@ use super::{
 };
 use crate::nvme::{BINARY, Identity, SanitizeLog, SanitizeStatus};
 
+/// Waits for an earlier sanitize, and restores the drive's namespace. Returns the drive's methods, the strongest first.
+/// If some capacity is found to stay out of the host's reach, only the sanitize methods are returned.
 pub(super) fn prepare(job: &Job) -> Result<Vec<Method>> {
     let identity = identify(job)?;
     let mut methods = methods(identity);
+    // A drive that offers no accepted method fails here, before anything on it is changed.
     job.order.choose(&methods)?;
     // A sanitize goes on after a power cut, and until it has ended well the drive refuses nearly all commands.
     if identity.sanitize_actions().contains(&true) {
@@ -29,14 +32,21 @@ pub(super) fn prepare(job: &Job) -> Result<Vec<Method>> {
     Ok(methods)
 }
 
+/// Returns the methods that a drive offers, the strongest first.
 fn methods(identity: Identity) -> Vec<Method> {
-    let sanitize = Sanitize::offered(identity.sanitize_actions()).map(Method::NvmeSanitize);
-    let crypto = identity.can_format_cryptographically().then_some(Method::NvmeFormat { crypto: true });
-    let user_data = identity.can_format().then_some(Method::NvmeFormat { crypto: false });
-    sanitize.chain(crypto).chain(user_data).chain([Method::Overwrite]).collect()
+    let mut methods: Vec<Method> = Sanitize::offered(identity.sanitize_actions()).map(Method::NvmeSanitize).collect();
+    if identity.can_format_cryptographically() {
+        methods.push(Method::NvmeFormat { crypto: true });
+    }
+    if identity.can_format() {
+        methods.push(Method::NvmeFormat { crypto: false });
+    }
+    methods.push(Method::Overwrite);
+    methods
 }
 
-/// A sanitize that succeeds always ends that state. Exit Failure Mode does if the failed one has allowed it.
+/// Tries to get a drive out of the failure mode that a failed sanitize leaves. A successful sanitize always ends that
+/// mode. The action Exit Failure Mode comes last, since it works only if the failed sanitize has allowed it.
 fn leave_failed_sanitize(job: &Job, identity: Identity) -> Result<()> {
     job.say("an earlier sanitize has failed");
     for kind in Sanitize::offered(identity.sanitize_actions()) {
@@ -51,6 +61,7 @@ fn leave_failed_sanitize(job: &Job, identity: Identity) -> Result<()> {
     job.rescan()
 }
 
+/// Starts a sanitize and waits for its end. It fails unless the drive reports success.
 pub(super) fn sanitize(job: &Job, kind: Sanitize) -> Result<()> {
     let action: &[&str] = match kind {
         Sanitize::Crypto => &["--sanact=4"],
@@ -65,7 +76,7 @@ pub(super) fn sanitize(job: &Job, kind: Sanitize) -> Result<()> {
     Ok(())
 }
 
-/// The status of the last sanitize, once none is in progress.
+/// Waits until no sanitize is in progress, and returns the status of the last one.
 fn await_sanitize(job: &Job) -> Result<SanitizeStatus> {
     job.follow(|| {
         let log = SanitizeLog::parse(&job.bytes("nvme", &["sanitize-log", &job.device, BINARY])?)?;
@@ -73,6 +84,7 @@ fn await_sanitize(job: &Job) -> Result<SanitizeStatus> {
             return Ok(Background::Ended(log.status));
         }
         if log.awaits_verification {
+            // The drive stays in the state Media Verification until this action ends it.
             job.run("nvme", &["sanitize", &job.device, "--sanact=5"])?;
         }
         Ok(Background::Busy(Some(log.progress.into())))

@@ -5,9 +5,10 @@ use anyhow::Result;
 use super::job::Job;
 use crate::nvme::{BINARY, Identity, Namespace};
 
-/// A format tells no progress. Even one that writes every block is faster than this.
+/// A format reports no progress, so its timeout assumes this speed. Even a format that writes every block is faster.
 const FORMAT_MEGABYTES_PER_SEC: u64 = 200;
-/// So that the kernel ends a command that is overdue before its program is killed.
+/// nvme-cli gets this much more time than its command, so that the kernel aborts an overdue command before the program
+/// is killed.
 const ABORT_SECS: u64 = 60;
 
 pub(super) fn identify(job: &Job) -> Result<Identity> {
@@ -29,7 +30,8 @@ pub(super) fn format(job: &Job, crypto: bool) -> Result<()> {
 /// Formats a namespace of so many `bytes` to the LBA format `index`, without protection information.
 pub(super) fn run_format(job: &Job, settings: &[&str], index: usize, bytes: u64) -> Result<()> {
     let secs = job.order.limit_by_size(bytes, FORMAT_MEGABYTES_PER_SEC);
-    let (format, timeout) = (format!("--lbaf={index}"), format!("--timeout={}", (secs * 1000).min(u32::MAX.into())));
+    let format = format!("--lbaf={index}");
+    let timeout = format!("--timeout={}", (secs * 1000).min(u32::MAX.into()));
     let arguments = [&["format"][..], settings, &[&format, "--force", &timeout]].concat();
     job.output_within(secs + ABORT_SECS, "nvme", &arguments)?.success("nvme").map(drop)
 }

@@ -1,4 +1,4 @@
-//! What the site asks of a wipe.
+//! Holds the site's policy for a wipe, which the controller sends with its order.
 
 use anyhow::{Result, ensure};
 use proto::hardware::WipeOrder;
@@ -9,11 +9,11 @@ const DEFAULT_STALL_SECS: u64 = 1800;
 
 #[derive(Debug, Clone)]
 pub(super) struct Order {
-    /// Names of methods and of their families; empty for all.
+    /// Each entry names a method or a family of methods. An empty list accepts all methods.
     accepted: Vec<String>,
     /// A disk fails after so long without progress.
     pub(super) stall_secs: u64,
-    /// A drive whose TCG locking is turned on fails.
+    /// If this is set, a drive whose TCG locking is turned on fails.
     pub(super) refuses_locking: bool,
 }
 
@@ -25,6 +25,7 @@ impl From<WipeOrder> for Order {
 }
 
 impl Order {
+    /// Returns whether the site accepts a method, by its whole name or by the first words of its name.
     pub(super) fn accepts(&self, method: Method) -> bool {
         let name = method.to_string();
         let covers =
@@ -32,14 +33,15 @@ impl Order {
         self.accepted.is_empty() || self.accepted.iter().any(covers)
     }
 
-    /// The accepted ones of the `offered` methods, at least one.
+    /// Returns the `offered` methods that the site accepts, in their order. It fails if there is none.
     pub(super) fn choose(&self, offered: &[Method]) -> Result<Vec<Method>> {
         let chosen: Vec<Method> = offered.iter().copied().filter(|method| self.accepts(*method)).collect();
         ensure!(!chosen.is_empty(), "offers no method that the site accepts, only {}", names(offered));
         Ok(chosen)
     }
 
-    /// The time limit of a command that tells no progress, on a drive that works at least so fast.
+    /// Returns the timeout in seconds for a command that reports no progress. It allows the stall timeout, plus the
+    /// time to erase `bytes` at the given speed.
     pub(super) fn limit_by_size(&self, bytes: u64, megabytes_per_sec: u64) -> u64 {
         self.stall_secs + bytes / (megabytes_per_sec * 1_000_000)
     }

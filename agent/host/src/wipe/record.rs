@@ -1,4 +1,5 @@
-//! What is known of one disk's wipe. Its thread writes it, and the thread that reports reads it.
+//! Holds the progress and the result of one disk's wipe. The disk's thread writes them. The thread that reports reads
+//! them, and fails a wipe that is overdue.
 
 use std::{
     sync::{Arc, Mutex, MutexGuard, PoisonError},
@@ -10,14 +11,14 @@ use proto::hardware::{Disk, DiskWipe, RefusedMethod, WipeProgress};
 use super::method::Method;
 use crate::{disks::MAX_TEXT_BYTES, machine::shortened};
 
-/// The controller's limit for a disk's error.
+/// The controller allows a disk's error this length.
 const MAX_ERROR_BYTES: usize = 1024;
-/// Lets a thread that has noticed the end of its time say so itself.
+/// The watchdog waits this much longer, so that a thread that has noticed its own timeout can report it first.
 const GRACE: Duration = Duration::from_secs(1);
-/// In place of a method, in the progress of a disk that none was tried on yet.
+/// A disk's progress shows this in place of a method until the first method is tried.
 const PREPARING: &str = "preparing";
 
-/// Its clones are the same record. The first result is final.
+/// A handle to the state of one wipe, which all its clones share. The first result is final: later changes are ignored.
 #[derive(Clone)]
 pub(super) struct Record(Arc<Mutex<State>>);
 
@@ -25,15 +26,16 @@ struct State {
     wipe: DiskWipe,
     percent: Option<u32>,
     has_ended: bool,
-    /// The last sign of life, and the seconds within which the next one is due.
-    allowed: (Instant, u64),
+    last_heartbeat: Instant,
+    /// The next heartbeat is due within so many seconds of the last one.
+    allowed_secs: u64,
 }
 
 impl Record {
     pub(super) fn new(disk: Disk, allowed_secs: u64) -> Self {
         let wipe = DiskWipe { disk: Some(disk), ..Default::default() };
-        let allowed = (Instant::now(), allowed_secs);
-        Self(Arc::new(Mutex::new(State { wipe, percent: None, has_ended: false, allowed })))
+        let state = State { wipe, percent: None, has_ended: false, last_heartbeat: Instant::now(), allowed_secs };
+        Self(Arc::new(Mutex::new(state)))
     }
 
     pub(super) fn describe(&self, disk: Disk) {
@@ -41,7 +43,10 @@ impl Record {
     }
 
     pub(super) fn begin(&self, method: Method) {
-        self.change(|state| (state.wipe.method, state.percent) = (method.to_string(), None));
+        self.change(|state| {
+            state.wipe.method = method.to_string();
+            state.percent = None;
+        });
     }
 
     pub(super) fn set_percent(&self, percent: Option<u32>) {
@@ -53,38 +58,55 @@ impl Record {
         self.change(|state| state.wipe.refused.push(refused));
     }
 
-    /// A sign of life, with the time for the next one. Returns whether the wipe may go on.
+    /// Records a heartbeat, and allows `secs` until the next one. Returns false if the wipe has a result already.
     pub(super) fn allow(&self, secs: u64) -> bool {
-        self.change(|state| state.allowed = (Instant::now(), secs))
+        self.change(|state| {
+            state.last_heartbeat = Instant::now();
+            state.allowed_secs = secs;
+        })
     }
 
     pub(super) fn succeed(&self, verified_samples: u32) {
-        self.change(|state| (state.wipe.verified_samples, state.has_ended) = (verified_samples, true));
+        self.change(|state| {
+            state.wipe.verified_samples = verified_samples;
+            state.has_ended = true;
+        });
     }
 
     pub(super) fn fail(&self, error: &str) {
-        self.change(|state| (state.wipe.error, state.has_ended) = (shortened(error, MAX_ERROR_BYTES), true));
+        self.change(|state| {
+            state.wipe.error = shortened(error, MAX_ERROR_BYTES);
+            state.has_ended = true;
+        });
     }
 
-    /// The seconds that were allowed, if they have passed without a sign of life.
+    /// Returns the seconds that a running wipe was allowed, if they have passed without a heartbeat.
     pub(super) fn overdue(&self) -> Option<u64> {
         let state = self.state();
-        let (since, secs) = state.allowed;
-        (!state.has_ended && since.elapsed() > Duration::from_secs(secs) + GRACE).then_some(secs)
+        if state.has_ended {
+            return None;
+        }
+        let limit = Duration::from_secs(state.allowed_secs) + GRACE;
+        if state.last_heartbeat.elapsed() > limit { Some(state.allowed_secs) } else { None }
     }
 
+    /// Returns the progress of the wipe, or `None` once it has ended.
     pub(super) fn progress(&self) -> Option<WipeProgress> {
         let state = self.state();
+        if state.has_ended {
+            return None;
+        }
         let method = if state.wipe.method.is_empty() { PREPARING } else { &state.wipe.method }.to_owned();
-        (!state.has_ended).then(|| WipeProgress { disk: state.wipe.disk.clone(), method, percent: state.percent })
+        Some(WipeProgress { disk: state.wipe.disk.clone(), method, percent: state.percent })
     }
 
+    /// Returns the result of the wipe once it has ended. The disk is wiped if the result has no error.
     pub(super) fn result(&self) -> Option<DiskWipe> {
         let state = self.state();
-        state.has_ended.then(|| state.wipe.clone())
+        if state.has_ended { Some(state.wipe.clone()) } else { None }
     }
 
-    /// Returns whether the record was still open.
+    /// Applies a change unless the wipe has ended. Returns whether it was applied.
     fn change(&self, change: impl FnOnce(&mut State)) -> bool {
         let mut state = self.state();
         let is_open = !state.has_ended;

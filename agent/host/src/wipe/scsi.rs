@@ -10,10 +10,10 @@ use super::{
 };
 use crate::disks::Interface;
 
-/// The exit status of sg3_utils for a command that the device does not know.
+/// The programs of sg3_utils exit with this status if the device does not know a command.
 const INVALID_OPCODE: i32 = 9;
 
-/// The disk does not know the command, so it has not refused it.
+/// The disk does not know the command, so the method is not recorded as refused.
 #[derive(Debug)]
 pub(super) struct NotOffered;
 
@@ -23,15 +23,17 @@ impl fmt::Display for NotOffered {
     }
 }
 
+/// Waits until the disk is ready, and tries to undo a tenant's settings. Returns all SCSI methods, the strongest first.
 pub(super) fn prepare(job: &Job) -> Result<Vec<Method>> {
-    // A SCSI disk refuses at once what it does not offer, while many cannot list their commands.
+    // Every method is tried, since many disks cannot list their commands, and a disk refuses an unknown one at once.
     let methods: Vec<_> = Sanitize::offered([true; 3]).map(Method::ScsiSanitize).chain([Method::Overwrite]).collect();
+    // If the site accepts none of them, the disk fails here, before anything on it is changed.
     job.order.choose(&methods)?;
     job.tolerate("see it ready", await_ready(job)).context("an earlier sanitize or format")?;
     if job.is_read_only() {
         job.tolerate("remove its write protection", job.run("sdparm", &["--clear=SWP", "--save", &job.device]))?;
     }
-    // The volumes of a RAID controller have the size and the sectors that the operator has chosen.
+    // Only SAS drives are reset. A RAID controller's volumes keep the size and sectors that the operator has chosen.
     if job.disk.interface == Interface::Sas {
         job.tolerate("clear its reservations", clear_reservations(job))?;
         let resized = job.run("sg_format", &["--resize", "--count=-1", &job.device]);
@@ -42,7 +44,8 @@ pub(super) fn prepare(job: &Job) -> Result<Vec<Method>> {
     Ok(methods)
 }
 
-/// A persistent reservation can outlast a power cycle. Only who has a key may clear it.
+/// Clears persistent reservations, which can outlast a power cycle. It registers a key first, since only a registrant
+/// may clear them.
 fn clear_reservations(job: &Job) -> Result<()> {
     if job.run("sg_persist", &["--no-inquiry", "--in", "--read-keys", &job.device])?.contains("follow") {
         job.run("sg_persist", &["--no-inquiry", "--out", "--register-ignore", "--param-sark=1", &job.device])?;
@@ -51,10 +54,10 @@ fn clear_reservations(job: &Job) -> Result<()> {
     Ok(())
 }
 
-/// Formats a drive that has other sectors than 512 bytes without protection information.
+/// Formats a drive to sectors of 512 bytes, or else 4096, without protection information, unless it has them already.
 fn make_plain(job: &Job) -> Result<()> {
     let output = job.output("sg_readcap", &["--long", &job.device])?;
-    // A format that a power cut has ended leaves that.
+    // A drive reports a corrupted format if a power cut has interrupted its formatting.
     let sizes = if output.stderr.contains("format corrupted") {
         &[512, 4096]
     } else {
@@ -71,7 +74,7 @@ fn make_plain(job: &Job) -> Result<()> {
     Ok(())
 }
 
-/// The sector sizes to try, from the output of `sg_readcap --long`.
+/// Returns the sector sizes to try, the best first, given the output of `sg_readcap --long`.
 fn plainer_sizes(capacity: &str) -> &'static [u32] {
     let length = capacity.split_once("Logical block length=").and_then(|(_, rest)| rest.split(' ').next());
     match (length, capacity.contains("prot_en=1")) {
@@ -81,6 +84,7 @@ fn plainer_sizes(capacity: &str) -> &'static [u32] {
     }
 }
 
+/// Starts a sanitize and waits for its end. It fails with [`NotOffered`] if the disk does not know the command.
 pub(super) fn sanitize(job: &Job, kind: Sanitize) -> Result<()> {
     let action: &[&str] = match kind {
         Sanitize::Crypto => &["--crypto"],
@@ -107,7 +111,7 @@ fn await_ready(job: &Job) -> Result<()> {
     })
 }
 
-/// From "Progress indication: 12.34% done".
+/// Parses "Progress indication: 12.34% done" into progress out of [`WHOLE`].
 fn progress(text: &str) -> Option<u32> {
     let percent = text.split_once("Progress indication: ")?.1.split_once('%')?.0;
     let hundredths: u16 = percent.replace('.', "").parse().ok()?;

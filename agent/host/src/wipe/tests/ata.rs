@@ -88,7 +88,8 @@ fn a_known_password_is_removed_and_a_tenants_fails_the_wipe_and_none_is_logged()
         ("nothing", "has an ATA password that cannot be removed"),
     ] {
         let host = host();
-        let (drive, mut enabled) = (host.clone(), true);
+        let drive = host.clone();
+        let mut enabled = true;
         let machine = host.machine(move |line| {
             enabled &= !line.contains(opener);
             match line {

@@ -26,8 +26,12 @@ fn all(machine: &Machine, order: WipeOrder) -> Vec<DiskWipe> {
     let results = Wipes::new(machine, order).go_on(Duration::from_secs(120)).unwrap();
     for (result, disk) in results.iter().zip(disks::list(machine)) {
         assert_eq!(result.error.is_empty(), result.verified_samples >= 100, "{result:?}");
-        for volume in disk.volumes(machine).iter().filter(|_| result.error.is_empty()) {
-            let (file, length) = (File::open(machine.device(&volume.name)).unwrap(), volume.bytes.min(1 << 20));
+        if !result.error.is_empty() {
+            continue;
+        }
+        for volume in disk.volumes(machine) {
+            let file = File::open(machine.device(&volume.name)).unwrap();
+            let length = volume.bytes.min(1 << 20);
             for offset in [0, volume.bytes - length] {
                 let mut end = vec![1; length as usize];
                 file.read_exact_at(&mut end, offset).unwrap();
@@ -38,7 +42,7 @@ fn all(machine: &Machine, order: WipeOrder) -> Vec<DiskWipe> {
     results
 }
 
-/// The result of a host's only disk.
+/// Wipes a host's only disk, and returns its result.
 fn wiped_by(host: &Host, order: WipeOrder, respond: impl FnMut(&str) -> Output + Send + 'static) -> DiskWipe {
     let mut results = all(&host.machine(respond), order);
     assert_eq!(results.len(), 1);

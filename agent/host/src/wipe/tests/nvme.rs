@@ -24,13 +24,13 @@ fn wipe(drive: Drive) -> (Host, DiskWipe) {
     (host, result)
 }
 
-/// The size and the sector size of each volume.
+/// Returns the size and the sector size of each volume.
 fn volumes(host: &Host) -> Vec<(u64, u64)> {
     let machine = host.machine(|_| fails(1, ""));
     disks::list(&machine)[0].volumes(&machine).iter().map(|volume| (volume.bytes, volume.sector_bytes)).collect()
 }
 
-/// As QEMU 7.2's.
+/// Returns a drive that behaves like that of QEMU 7.2.
 fn qemu(namespaces: &[Namespace]) -> Drive {
     Drive {
         oacs: 0x0a,
@@ -116,8 +116,9 @@ fn any_namespaces_become_one_of_all_capacity() {
 
 #[test]
 fn a_drive_that_cannot_allocate_all_its_capacity_gets_nearly_what_it_can() {
-    // An Intel P4510 of 2 TB.
-    let (tnvmcap, p4510) = (2_000_398_934_016, 2_000_381_018_112);
+    // These are the capacities of an Intel P4510 of 2 TB.
+    let tnvmcap = 2_000_398_934_016;
+    let p4510 = 2_000_381_018_112;
     for (allocatable, earlier, least, deletions) in [
         (p4510, &[p4510][..], p4510, 0),
         (p4510, &[p4510 / 2; 2], p4510, 2),
@@ -194,7 +195,8 @@ fn a_sanitize_without_progress_fails_its_disk() {
 #[test]
 fn a_running_sanitize_tells_its_progress() {
     let host = Host::new();
-    let (mut respond, drive) = (Drive::default().plug(&host), host.clone());
+    let mut respond = Drive::default().plug(&host);
+    let drive = host.clone();
     let machine = host.machine(move |line| {
         let output = respond(line);
         if line.contains("sanitize-log") && output.stdout[..3] == [0, 0x80, 2] {

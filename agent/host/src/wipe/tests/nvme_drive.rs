@@ -38,22 +38,22 @@ pub(super) struct Drive {
     pub(super) sanicap: u8,
     pub(super) fna: u8,
     pub(super) tnvmcap: u64,
-    /// The size of the largest namespace that it makes.
+    /// The drive makes no namespace larger than this.
     pub(super) allocatable: u64,
-    /// Sector sizes, and bytes of metadata.
+    /// Each LBA format has a sector size and a number of metadata bytes.
     pub(super) formats: Vec<(u64, u8)>,
     pub(super) namespaces: BTreeMap<u32, Namespace>,
     /// Command lines that contain one of these fail.
     pub(super) refuses: Vec<&'static str>,
-    /// A host holds a reservation; whether that is this one, with another key than 1.
+    /// If this is set, a host holds a reservation. True means that it is this host, with another key than 1.
     pub(super) reservation: Option<bool>,
-    /// The flags of TCG's Locking feature, if it has that.
+    /// These are the flags of TCG's Locking feature, if the drive has it.
     pub(super) locking: Option<u8>,
-    /// Its erases change nothing.
+    /// The drive's erases change nothing.
     pub(super) lies: bool,
-    /// The next values of SSTAT and SPROG. The last one stays.
+    /// The drive reports these values of SSTAT and SPROG in turn. The last pair stays.
     pub(super) sanitize_log: VecDeque<(u8, u16)>,
-    /// Those after a sanitize command.
+    /// The drive reports these values of SSTAT and SPROG after a sanitize command.
     pub(super) sanitize_course: Vec<(u8, u16)>,
 }
 
@@ -78,7 +78,7 @@ impl Default for Drive {
 }
 
 impl Drive {
-    /// Puts it into a host as `nvme0`, and returns its programs.
+    /// Puts the drive into a host as `nvme0`, and returns its programs.
     pub(super) fn plug(mut self, host: &Host) -> impl FnMut(&str) -> Output + Send + 'static {
         host.nvme("nvme0", "N1", &[]);
         self.show(host);
@@ -86,10 +86,11 @@ impl Drive {
         move |line| self.respond(&host, line)
     }
 
-    /// What the kernel makes of the namespaces. It gives one with metadata no capacity.
+    /// Shows the namespaces as the kernel would, which gives a namespace with metadata no capacity.
     fn show(&self, host: &Host) {
         for id in 1..8 {
-            let (name, directory) = (format!("nvme0n{id}"), format!("sys/block/nvme0n{id}"));
+            let name = format!("nvme0n{id}");
+            let directory = format!("sys/block/nvme0n{id}");
             let Some(namespace) = self.namespaces.get(&id).filter(|namespace| namespace.is_attached) else {
                 fs::remove_dir_all(host.path(&directory)).ok();
                 continue;

@@ -20,7 +20,8 @@ fn locking_that_is_turned_on_fails_the_drive_where_the_site_says_so() {
         (ENABLED, true, "has TCG Opal locking turned on"),
         (LOCKED, true, "is locked by TCG Opal"),
     ] {
-        let (host, order) = (Host::new(), WipeOrder { refuses_locking, ..Default::default() });
+        let host = Host::new();
+        let order = WipeOrder { refuses_locking, ..Default::default() };
         let result = wiped_by(&host, order, Drive { locking: Some(flags), ..Drive::default() }.plug(&host));
         assert_eq!(result.error.split(':').next(), Some(error));
     }

@@ -62,7 +62,8 @@ fn a_sas_drive_gets_plain_sectors() {
     ] {
         let host = sas(&["sda"]);
         host.write("sys/block/sda/size", if length % 512 == 0 { "2048" } else { "0" });
-        let (drive, mut busy) = (host.clone(), 0);
+        let drive = host.clone();
+        let mut busy = 0;
         let result = wiped(&host, move |line| match line.split(' ').next().unwrap() {
             "sg_readcap" => prints(format!(
                 "   Protection: prot_en={protection}, p_type=0, p_i_exponent=0\n   Logical block length={length} bytes\n"
