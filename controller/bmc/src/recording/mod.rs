@@ -72,6 +72,8 @@ mod tests {
             ("10.1.2", json!({ "Message": "From 10.1.2.3:443, ip10.1.2.5 and 10.1.2.4." })),
             ("687e", json!({ "Message": "From [fe80::6633:aaff:fe56:687e] and fd00::687e." })),
             ("b2", json!({ "MACAddress": "9C:63:C0:A1:B2:C3", "Name": "ilo9c63c0a1b2c3, 9c63.c0a1.b2c4" })),
+            ("a1b2", json!({ "Attributes": { "EFI_HTTPIPv49C63C0A1B2C3": "On", "PXE9C63C0A1B2C4_0": "On" } })),
+            ("a1", json!({ "Name": "IPv69C:63:C0:A1:B2:C3", "Description": "port9c-63-c0-a1-b2-c3" })),
             ("42c8", json!({ "Version": "88e9:a4ff:ff87:42c8", "Id": "ad4c836b-42c8-11eb-8529-0242ac130003_1" })),
         ] {
             let text = recorded(resource).to_string();
@@ -92,5 +94,6 @@ mod tests {
         let port = json!({ "MACAddress": "9c:63:c0:a1:b2:c3", "Path": "MAC(9C63C0A1B2C3,0x1)/IPv4(0.0.0.0)" });
         let replaced = json!({ "MACAddress": "02:00:00:00:00:01", "Path": "MAC(020000000001,0x1)/IPv4(0.0.0.0)" });
         assert_eq!(recorded(port), replaced);
+        assert_eq!(recorded(json!({ "EFI_HTTPIPv49C63C0A1B2C3": 1 })), json!({ "EFI_HTTPIPv4020000000001": 1 }));
     }
 }

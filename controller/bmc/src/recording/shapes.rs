@@ -58,13 +58,19 @@ impl StandIns {
     pub(super) fn at_start(&mut self, text: &str, before: Option<char>) -> Option<Replacement> {
         match before {
             Some(':') if text.starts_with("//") => Some(rest_of_url(text)),
-            Some('0'..='9') => None,
+            Some('0'..='9') => self.mac_within_word(text),
             _ if !text.starts_with(|letter: char| letter.is_ascii_hexdigit() || letter == ':') => None,
             Some('x') => self.hex_id(text).or_else(|| self.ipv4(text)),
-            Some(letter) if letter.is_ascii_alphabetic() => self.ipv4(text),
+            Some(letter) if letter.is_ascii_alphabetic() => self.ipv4(text).or_else(|| self.mac_within_word(text)),
             // An IPv6 address can begin like a GUID.
             _ => self.ipv4(text).or_else(|| self.ipv6(text)).or_else(|| self.hex_id(text)),
         }
+    }
+
+    /// A name such as `HTTPIPv4` ends with what could be a digit of the address, so the last twelve digits count.
+    fn mac_within_word(&mut self, text: &str) -> Option<Replacement> {
+        let is_plain = leading(text, |letter| letter.is_ascii_hexdigit()).len() == DIGITS_OF_MAC;
+        if is_plain || HEX_FORMS.iter().any(|form| has_form(text, form)) { self.hex_id(text) } else { None }
     }
 
     fn ipv4(&mut self, text: &str) -> Option<Replacement> {
