@@ -25,6 +25,9 @@
 #   locked, unlocked   its two values
 #   optional           true: a machine without it can be locked
 #   remove             true: the model lacks this part of its vendor's
+# leak_sensors         paths of sensors whose bad health means a leak, such as `Chassis/1/Sensors/Wet*`
+# gpus                 paths of GPUs that are not among a system's `Processors`, such as `Chassis/1/PCIeDevices/GPU*`
+#                      Both begin below /redfish/v1. `*` stands for any text in an id, and a collection for its members.
 models:
   # AMI's firmware. Each value of its BIOS begins with the attribute's name, and it cannot switch KCS.
   - name: lenovo-gb300

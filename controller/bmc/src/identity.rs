@@ -7,13 +7,18 @@ mod values;
 
 use types::MacAddress;
 
-use self::values::{mac, serial};
-use crate::{Access, BmcError, Class, Redfish, machine::Machine, transport::id_of, vendors};
+use self::values::mac;
+use crate::{
+    Access, BmcError, Class, Redfish,
+    machine::Machine,
+    transport::{Call, id_of},
+    vendors,
+};
 
 pub use dpu::{DpuIdentity, DpuMode};
 pub use host::HostIdentity;
 pub use nameplate::Nameplate;
-pub(crate) use values::PLACEHOLDERS;
+pub(crate) use values::{PLACEHOLDERS, serial};
 
 /// What a BMC reports without a login.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -83,15 +88,22 @@ impl Redfish {
     /// If any part cannot be read, because that part may be a DPU.
     pub async fn identify(&self, access: &Access) -> Result<Identity, BmcError> {
         let call = self.call(access, "identifying its machine")?;
-        let root = call.root().await?;
         let systems = call.members(&call.service("Systems").await?).await?;
-        let has = |id: &str| systems.iter().any(|path| id_of(path) == id);
-        if has("Bluefield") {
+        if systems.iter().any(|path| id_of(path) == "Bluefield") {
             return Box::pin(dpu::read(&Machine::new(call, Class::BlueField))).await.map(Identity::Dpu);
         }
-        let class = access.vendor.or_else(|| self.vendor_tables.class_of(&root));
-        let mut machine = Machine::new(call, class.unwrap_or_else(|| Class::of(&root, has("DGX"))));
-        machine.models = self.vendor_tables.candidates(machine.class, &root);
+        let machine = self.recognise(call, access).await?;
         Box::pin(host::read(&machine)).await.map(Identity::Host)
+    }
+
+    /// Finds the class and the models of a host. Unlike [`Self::open`], it leaves a default password as it is.
+    pub(crate) async fn recognise<'a>(&'a self, call: Call<'a>, access: &Access) -> Result<Machine<'a>, BmcError> {
+        let root = call.root().await?;
+        let systems = call.members(&call.service("Systems").await?).await?;
+        let lists_dgx = systems.iter().any(|path| id_of(path) == "DGX");
+        let class = access.vendor.or_else(|| self.vendor_tables.class_of(&root));
+        let mut machine = Machine::new(call, class.unwrap_or_else(|| Class::of(&root, lists_dgx)));
+        machine.models = self.vendor_tables.candidates(machine.class, &root);
+        Ok(machine)
     }
 }

@@ -3,7 +3,7 @@
 use crate::{
     BmcError,
     machine::Machine,
-    vendors::{self, ModelEntry, Tables},
+    vendors::{self, ModelEntry, PartPaths, Tables},
 };
 
 /// The machine's tables. Its system and BIOS are read only if a model depends on them.
@@ -16,6 +16,18 @@ pub(crate) async fn of<'a>(machine: &Machine<'a>) -> Result<Tables<'a>, BmcError
         }
     }
     Ok(tables)
+}
+
+/// Returns where the machine's models have their leak sensors and GPUs.
+pub(crate) async fn part_paths(machine: &Machine<'_>) -> Result<PartPaths, BmcError> {
+    let mut paths = PartPaths::default();
+    for model in &machine.models {
+        if model.names_parts() && applies(machine, model).await? {
+            paths.leak_sensors.extend_from_slice(&model.leak_sensors);
+            paths.gpus.extend_from_slice(&model.gpus);
+        }
+    }
+    Ok(paths)
 }
 
 /// Returns true if the machine meets the model's conditions.

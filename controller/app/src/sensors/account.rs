@@ -1,6 +1,6 @@
 //! Whether a host has been read completely of late. Pure.
 
-use bmc::sensors::Reading;
+use bmc::sensors::{EverRead, Reading};
 use fleet::hardware::Pass;
 use types::Timestamp;
 
@@ -43,12 +43,15 @@ pub(super) struct Account {
     full: Series,
     /// No complete full pass has met fewer dead links.
     usual_dead_links: Option<usize>,
+    ever_read: EverRead,
 }
 
 impl Account {
     /// Makes a full reading incomplete if it has more dead links than this BMC usually has, as while that starts.
+    /// It also notes which of the resources that the BMC refuses it has handed out before.
     pub(super) fn check_links(&mut self, reading: &mut Reading) {
-        if !reading.is_complete() || reading.is_off {
+        self.ever_read.review(reading);
+        if !reading.has_all_that_is_readable() || reading.is_off {
             return;
         }
         if self.usual_dead_links.is_some_and(|usual| reading.dead_links.len() > usual) {
@@ -58,9 +61,10 @@ impl Account {
         }
     }
 
-    /// Takes the dead links of the next full reading as usual.
+    /// Takes the dead links and the refusals of the next full reading as usual.
     pub(super) fn forget_links(&mut self) {
         self.usual_dead_links = None;
+        self.ever_read = EverRead::default();
     }
 
     pub(super) fn note(&mut self, pass: Pass, reading: &Reading, now: Timestamp) {

@@ -27,7 +27,7 @@ pub(crate) const PLACEHOLDERS: [&str; 9] = [
 ];
 
 /// A serial number in upper case, without the padding that BMCs add.
-pub(super) fn serial(value: &Value) -> Option<String> {
+pub(crate) fn serial(value: &Value) -> Option<String> {
     let text = value.as_str()?.trim_matches([' ', '\t', '\r', '\n', '\0']).to_ascii_uppercase();
     let is_plain = text.len() <= 64 && text.bytes().all(|byte| byte == b' ' || byte.is_ascii_graphic());
     (is_plain && text.bytes().any(|byte| byte != b'0') && !PLACEHOLDERS.contains(&text.as_str())).then_some(text)

@@ -48,11 +48,22 @@ pub struct Fault {
     pub path: String,
     /// The BMC's reason; empty if it gives none.
     pub message: String,
+    /// Where the part sits, and its serial number, as far as the BMC tells.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub location: String,
 }
 
 impl Fault {
     pub(super) fn of_missing_part(label: String) -> Self {
-        Self { class: FaultClass::Critical, part: label, path: String::new(), message: "it is missing".to_owned() }
+        let message = "it is missing".to_owned();
+        Self { class: FaultClass::Critical, part: label, path: String::new(), message, location: String::new() }
+    }
+
+    /// Returns the BMC's reason, followed by what somebody needs to find the part.
+    #[must_use]
+    pub fn message_with_location(&self) -> String {
+        let texts = [self.message.as_str(), self.location.as_str()];
+        texts.into_iter().filter(|text| !text.is_empty()).collect::<Vec<_>>().join("; ")
     }
 
     /// Whether it says that the machine has lost a part.
@@ -149,7 +160,9 @@ fn fault(part: &Part) -> Option<Fault> {
         ("", FaultClass::Broken) => "it does not tell whether it is dry".to_owned(),
         (message, _) => message.to_owned(),
     };
-    Some(Fault { class, part: part.label(), path: part.path.clone(), message })
+    // The serial number of a whole machine leads to no part.
+    let location = if part.is_whole { String::new() } else { part.location.clone() };
+    Some(Fault { class, part: part.label(), path: part.path.clone(), message, location })
 }
 
 #[cfg(test)]

@@ -1,16 +1,20 @@
 //! Hardware health, as a BMC judges it. Nothing here changes a BMC, and no reading is compared with a threshold.
 //!
 //! ```text
+//! location   where a part sits. Pure
 //! part       a resource's status and reading. Pure
 //! faults     from all parts to what is wrong. Pure
 //! part_list  the parts of a pass, each once. Pure
 //! reading    what a pass has read, and which faults that ends. Pure
+//! ever_read  which resources have ever been readable. Pure
 //! reader     requests, within limits
 //! walk       which resources a quick and a full pass read
 //! log        the event logs
 //! ```
 
+mod ever_read;
 mod faults;
+mod location;
 mod log;
 mod part;
 mod part_list;
@@ -21,6 +25,7 @@ mod walk;
 use async_trait::async_trait;
 
 pub use self::{
+    ever_read::EverRead,
     faults::{Fault, FaultClass, faults},
     log::{Log, LogEntry},
     part::{Health, Part, PartKind},
@@ -46,11 +51,11 @@ pub trait Sensors: Send + Sync {
 #[async_trait]
 impl Sensors for Redfish {
     async fn quick(&self, access: &Access, layout: Option<Layout>, pace: &Pace) -> Result<Reading, BmcError> {
-        walk::quick(&self.call(access, "reading its health")?, layout, pace).await
+        walk::quick(self, access, layout, pace).await
     }
 
     async fn full(&self, access: &Access, pace: &Pace) -> Result<Reading, BmcError> {
-        walk::full(&self.call(access, "reading its sensors")?, pace).await
+        walk::full(self, access, pace).await
     }
 
     async fn log(&self, access: &Access, pace: &Pace) -> Result<Log, BmcError> {

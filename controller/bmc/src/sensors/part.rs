@@ -2,6 +2,7 @@
 
 use serde_json::Value;
 
+use super::location;
 use crate::transport::id_of;
 
 const MAX_NAME_LENGTH: usize = 80;
@@ -16,6 +17,10 @@ const READINGS: [(&str, &str); 6] = [
     ("LastPowerOutputWatts", "W"),
     ("CurrentReading", ""),
 ];
+
+/// A sensor with one of these units or words in its name measures something, also while it has no number.
+const UNITS: [&str; 8] = ["V", "mV", "Volts", "A", "mA", "W", "C", "Cel"];
+const QUANTITIES: [&str; 3] = ["temp", "volt", "current"];
 
 /// The state of an empty place.
 pub(super) const ABSENT: &str = "Absent";
@@ -152,6 +157,12 @@ pub struct Part {
     pub unit: String,
     /// The BMC's reason for a bad health. It has no reading, so it stays the same while the cause does.
     pub message: String,
+    /// Where it sits, and its serial number.
+    pub(super) location: String,
+    /// It is a processor that the BMC or a vendor table calls a GPU.
+    pub(crate) is_gpu: bool,
+    /// It is a leak detector that the BMC shows as an ordinary sensor.
+    pub(super) is_leak_sensor: bool,
     /// It shows that a chassis was opened.
     pub(super) is_intrusion: bool,
     /// It sums the health of all other parts up.
@@ -171,8 +182,38 @@ pub(super) fn line(value: &Value, length: usize) -> String {
     types::first_chars(&types::one_line(value.as_str().unwrap_or_default().trim()), length)
 }
 
+/// Whether the name or id of a sensor says that it detects leaks.
+pub(super) fn is_name_of_leak_sensor(name: &str) -> bool {
+    let name = name.to_ascii_lowercase();
+    name.contains("leak") && !QUANTITIES.iter().any(|quantity| name.contains(quantity))
+}
+
 impl Part {
+    /// A sensor without a number becomes a leak detector if its name says so.
     pub(super) fn of(kind: PartKind, path: String, body: &Value) -> Self {
+        let part = Self::as_shown(kind, path, body);
+        let measures = part.reading.is_some() || UNITS.iter().any(|unit| body["ReadingUnits"] == *unit);
+        if kind == PartKind::Sensor
+            && !measures
+            && is_name_of_leak_sensor(&format!("{} {}", part.name, id_of(&part.path)))
+        {
+            return Self::of_leak_sensor(part.path, body);
+        }
+        part
+    }
+
+    /// Returns a leak detector whose health says whether it is dry.
+    pub(super) fn of_leak_sensor(path: String, body: &Value) -> Self {
+        let sensor = Self::as_shown(PartKind::Sensor, path, body);
+        let mut part = Self { kind: PartKind::LeakDetector, is_leak_sensor: true, ..sensor };
+        part.refine_detector(body);
+        if part.is_bad() && part.message.is_empty() {
+            part.message = line(&body["Oem"]["Supermicro"]["SensorValue"], MAX_MESSAGE_LENGTH);
+        }
+        part
+    }
+
+    fn as_shown(kind: PartKind, path: String, body: &Value) -> Self {
         let status = &body["Status"];
         let names =
             if matches!(kind, PartKind::Sensor | PartKind::PowerSupply) { ["Name", "Id"] } else { ["Id", "Id"] };
@@ -182,9 +223,13 @@ impl Part {
         let reading = READINGS.iter().find_map(|(name, unit)| Some((body[name].as_f64()?, *unit)));
         let unit =
             [&body["ReadingUnits"], &body["Units"]].map(|unit| line(unit, 16)).into_iter().find(|it| !it.is_empty());
+        let name = name.unwrap_or_else(|| line(&id_of(&path).into(), MAX_NAME_LENGTH));
         let mut part = Self {
             kind,
-            name: name.unwrap_or_else(|| line(&id_of(&path).into(), MAX_NAME_LENGTH)),
+            location: location::of(&name, body),
+            name,
+            is_gpu: kind == PartKind::Processor && body["ProcessorType"] == "GPU",
+            is_leak_sensor: false,
             health: Health::of(&status["Health"]),
             state: line(&status["State"], 32),
             reading: reading.map(|(value, _)| value),
@@ -206,7 +251,7 @@ impl Part {
     /// own, so that its fault does not end when only the property goes missing.
     pub(super) fn gpu_property(&self, body: &Value) -> Option<Self> {
         let property = match self.kind {
-            PartKind::Processor if body["ProcessorType"] == "GPU" && self.works() => ECC_MODE,
+            PartKind::Processor if self.is_gpu && self.works() => ECC_MODE,
             PartKind::Memory if !self.is_absent() => ROW_REMAPPING,
             _ => return None,
         };
@@ -216,6 +261,7 @@ impl Part {
             path: format!("{}#{}", self.path, property.pointer),
             health: Some(if is_bad { property.bad_health } else { Health::Ok }),
             message: if is_bad { property.message.to_owned() } else { String::new() },
+            is_gpu: false,
             ..self.clone()
         })
     }
@@ -236,7 +282,7 @@ impl Part {
             _ if !self.works() => None,
             // A dry detector whose own health is bad cannot be believed.
             Some(Health::Ok) if is_called_bad => None,
-            None if detected.is_null() && is_called_bad => self.health,
+            None if detected.is_null() && (is_called_bad || self.is_leak_sensor) => self.health,
             verdict => verdict,
         };
         self.is_out_of_order = verdict.is_none();

@@ -23,12 +23,20 @@ impl PartList {
     /// Adds resources of one kind, each with its path.
     pub(super) fn add(&mut self, kind: PartKind, resources: &[(String, Value)]) {
         for (path, body) in resources {
-            let part = Part::of(kind, path.clone(), body);
-            let property = part.gpu_property(body);
-            let first_path = if kind == PartKind::Drive { self.first_path_of_drive(path, body) } else { path.clone() };
-            if let Some(known) = self.all.iter_mut().find(|known| known.path == first_path) {
-                take_graver(known, part);
-            } else {
+            self.add_one(Part::of(kind, path.clone(), body), body);
+        }
+    }
+
+    /// Adds the part that this resource describes.
+    pub(super) fn add_one(&mut self, part: Part, body: &Value) {
+        let first_path =
+            if part.kind == PartKind::Drive { self.first_path_of_drive(&part.path, body) } else { part.path.clone() };
+        match self.all.iter_mut().find(|known| known.path == first_path) {
+            // What a vendor table calls a leak sensor stays one.
+            Some(known) if known.is_leak_sensor && !part.is_leak_sensor => {}
+            Some(known) => take_graver(known, part),
+            None => {
+                let property = part.gpu_property(body);
                 self.all.push(part);
                 self.all.extend(property);
             }
@@ -46,6 +54,10 @@ impl PartList {
 
     /// Adds a part unless the chassis, whose parts begin at `first`, has it as a resource of its own.
     pub(super) fn add_to_chassis(&mut self, first: usize, part: Part) {
+        // A quick pass does not compare names, and has to find the same detectors.
+        if part.is_leak_sensor {
+            return self.add_one(part, &Value::Null);
+        }
         let is_it = |known: &Part| known.kind == part.kind && !known.path.contains('#') && known.is_named_like(&part);
         match self.all.iter_mut().skip(first).find(|known| is_it(known)) {
             Some(known) => take_graver(known, part),
@@ -87,6 +99,7 @@ impl PartList {
 /// Gives a known part the verdict of its second listing, if that is graver. An empty place stays empty.
 fn take_graver(known: &mut Part, second: Part) {
     known.other_paths.push(second.path.clone());
+    known.is_gpu |= second.is_gpu;
     let is_graver = match (class_of(known), class_of(&second)) {
         (Some(own), Some(other)) => other < own,
         (Some(_), None) => false,
@@ -96,7 +109,9 @@ fn take_graver(known: &mut Part, second: Part) {
     if is_graver && !known.is_absent() {
         *known = Part {
             path: known.path.clone(),
+            kind: known.kind,
             name: known.name.clone(),
+            is_gpu: known.is_gpu,
             other_paths: known.other_paths.clone(),
             ..second
         };

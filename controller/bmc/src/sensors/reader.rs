@@ -9,7 +9,15 @@ use std::{
 use serde_json::Value;
 use tokio::time::{sleep, timeout};
 
-use crate::{BmcError, in_process::InProcessCall, transport::Call, words::link};
+use super::reading::{Reading, digest};
+use crate::{
+    BmcError,
+    in_process::InProcessCall,
+    pattern::fits,
+    transport::{Call, id_of},
+    vendors::PathPattern,
+    words::{ROOT, link},
+};
 
 /// A DGX without `$expand` takes about 800.
 const MAX_REQUESTS: usize = 3_000;
@@ -49,6 +57,12 @@ pub(super) struct Reader<'a> {
     pub(super) failures: usize,
     /// The BMC has linked to these resources, and then has not found them.
     pub(super) dead_links: Vec<String>,
+    /// Each of these resources is one of the failures.
+    refused: Vec<String>,
+    /// These are the digests of the paths that were read.
+    read: Vec<u32>,
+    /// The pass has run out of time or requests.
+    is_cut_off: bool,
 }
 
 impl<'a> Reader<'a> {
@@ -62,6 +76,22 @@ impl<'a> Reader<'a> {
             unread: Vec::new(),
             failures: 0,
             dead_links: Vec::new(),
+            refused: Vec::new(),
+            read: Vec::new(),
+            is_cut_off: false,
+        }
+    }
+
+    /// Returns a reading that says what was and was not read, and has no parts yet.
+    pub(super) fn into_reading(self) -> Reading {
+        let has_only_refusals = !self.is_cut_off && self.failures == self.refused.len();
+        Reading {
+            refusals: if has_only_refusals { self.unread.clone() } else { Vec::new() },
+            unread: self.unread,
+            dead_links: self.dead_links,
+            refused: self.refused,
+            read: self.read,
+            ..Reading::default()
         }
     }
 
@@ -97,19 +127,24 @@ impl<'a> Reader<'a> {
         }
     }
 
+    pub(super) fn note_refused(&mut self, path: String, why: String) {
+        self.refused.push(path);
+        self.note_unread(why);
+    }
+
+    fn cut_off(&mut self) -> BmcError {
+        self.is_cut_off = true;
+        let seconds = self.pace.limit.as_secs();
+        self.call.unexpected(format!("not all was read within {seconds} s and {MAX_REQUESTS} requests"))
+    }
+
     /// The outer error ends the pass; the inner one is that of this resource.
     async fn request(&mut self, path: &str) -> Result<Result<Value, BmcError>, BmcError> {
         self.wait().await;
         self.requests += 1;
-        let cut_off = || {
-            self.call.unexpected(format!(
-                "not all was read within {} s and {MAX_REQUESTS} requests",
-                self.pace.limit.as_secs()
-            ))
-        };
         let time_left = self.time_left();
         if self.requests > MAX_REQUESTS || time_left.is_zero() {
-            return Ok(Err(cut_off()));
+            return Ok(Err(self.cut_off()));
         }
         let read = timeout(time_left, self.call.get(path)).await;
         self.call.forget_resources();
@@ -120,16 +155,19 @@ impl<'a> Reader<'a> {
                 Ok(Err(error))
             }
             Ok(Err(error)) => Err(error),
-            Err(_) => Ok(Err(cut_off())),
+            Err(_) => Ok(Err(self.cut_off())),
         }
     }
 
     /// A resource; null if the BMC does not have it, or it cannot be read.
     pub(super) async fn get(&mut self, path: &str) -> Result<Value, BmcError> {
         match self.request(path).await? {
-            Ok(body) => return Ok(body),
+            Ok(body) => {
+                self.read.push(digest(path));
+                return Ok(body);
+            }
             Err(BmcError::Refused { status: 404, .. }) => self.dead_links.push(path.to_owned()),
-            Err(error) => self.note_unread(error.to_string()),
+            Err(error) => self.note_refused(path.to_owned(), error.to_string()),
         }
         Ok(Value::Null)
     }
@@ -160,6 +198,47 @@ impl<'a> Reader<'a> {
         self.resolve(listed).await
     }
 
+    /// The paths of a collection's members, as far as it can be read. A failure is not noted, and no member is read.
+    pub(super) async fn glance_at(&mut self, collection: &str) -> Result<Vec<String>, BmcError> {
+        let mut paths = Vec::new();
+        let mut next = collection.to_owned();
+        for _ in 0..MAX_PAGES {
+            let Ok(page) = self.request(&next).await? else { break };
+            paths.extend(page["Members"].as_array().into_iter().flatten().filter_map(|member| self.path_of(member)));
+            let Some(link) = page["Members@odata.nextLink"].as_str() else { break };
+            link.clone_into(&mut next);
+        }
+        Ok(paths)
+    }
+
+    /// The resources that a vendor table names. A collection stands for its members.
+    pub(super) async fn matching(&mut self, pattern: &PathPattern) -> Result<Vec<(String, Value)>, BmcError> {
+        let mut paths = vec![ROOT.trim_end_matches('/').to_owned()];
+        for segment in pattern.as_str().split('/') {
+            let mut below = Vec::new();
+            for path in paths {
+                if segment.contains('*') {
+                    let listed = self.listed(&path, |_| false).await?;
+                    let members = listed.iter().filter_map(|member| self.path_of(member));
+                    below.extend(members.filter(|member| fits(segment, id_of(member))));
+                } else {
+                    below.push(format!("{path}/{segment}"));
+                }
+            }
+            paths = below;
+        }
+        let mut resources = Vec::new();
+        for path in paths {
+            let body = self.get(&path).await?;
+            if body["Members"].is_array() {
+                resources.extend(self.members(&path).await?);
+            } else if !body.is_null() {
+                resources.push((path, body));
+            }
+        }
+        Ok(resources)
+    }
+
     /// What the pages of a collection list, until that `is_enough`.
     pub(super) async fn listed(
         &mut self,
@@ -185,6 +264,7 @@ impl<'a> Reader<'a> {
     async fn first_page(&mut self, collection: &str) -> Result<Value, BmcError> {
         let Some(query) = self.expand else { return self.get(collection).await };
         if let Ok(page) = self.request(&format!("{collection}?{query}")).await? {
+            self.read.push(digest(collection));
             return Ok(page);
         }
         let page = self.get(collection).await?;
@@ -198,6 +278,9 @@ impl<'a> Reader<'a> {
         for member in listed {
             let Some(path) = self.path_of(&member).filter(|path| seen.insert(path.clone())) else { continue };
             let is_whole = member.as_object().is_some_and(|all| all.keys().any(|key| !key.starts_with('@')));
+            if is_whole {
+                self.read.push(digest(&path));
+            }
             let body = if is_whole { member } else { self.get(&path).await? };
             members.extend((!body.is_null()).then_some((path, body)));
         }

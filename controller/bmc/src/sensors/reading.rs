@@ -1,5 +1,7 @@
 //! What a pass has read, and which faults that ends. Pure.
 
+use std::hash::{DefaultHasher, Hasher as _};
+
 use super::{
     faults::{Fault, FaultClass, class_of, faults},
     part::{Part, PartKind},
@@ -12,22 +14,44 @@ pub struct Layout {
     pub(super) chassis: String,
     /// These are the paths of collections.
     pub(super) leak_detectors: Vec<String>,
+    /// These resources are ordinary sensors that detect leaks, or have such sensors in their lists.
+    pub(super) leak_sensors: Vec<String>,
     /// A search for leak detectors has been completed.
     pub(super) is_searched: bool,
     pub(super) expand: Option<&'static str>,
 }
 
 impl Layout {
-    /// Whether it leads to a collection of leak detectors.
+    /// Whether it leads to leak detectors.
     #[must_use]
     pub fn has_leak_detectors(&self) -> bool {
-        !self.leak_detectors.is_empty()
+        !self.leak_detectors.is_empty() || !self.leak_sensors.is_empty()
+    }
+
+    /// Adds the leak sensors of another layout. Only a full pass finds those whose paths do not say what they are.
+    pub fn add_leak_sensors_of(&mut self, other: &Self) {
+        for resource in &other.leak_sensors {
+            self.add_leak_sensor(resource);
+        }
+    }
+
+    pub(super) fn add_leak_sensor(&mut self, resource: &str) {
+        if !self.leak_sensors.iter().any(|known| known == resource) {
+            self.leak_sensors.push(resource.to_owned());
+        }
     }
 
     /// Has the next quick pass look for leak detectors again, after it has read the known ones.
     pub fn search_again(&mut self) {
         self.is_searched = false;
     }
+}
+
+/// Returns what stands for a path in memory. It is never stored.
+pub(super) fn digest(path: &str) -> u32 {
+    let mut hasher = DefaultHasher::new();
+    hasher.write(path.as_bytes());
+    u32::try_from(hasher.finish() >> u32::BITS).unwrap_or_default()
 }
 
 /// What one pass has read.
@@ -46,6 +70,16 @@ pub struct Reading {
     pub is_off: bool,
     /// For the next quick pass; `None` if that has to find it out again.
     pub layout: Option<Layout>,
+    /// The BMC has been asked for these resources, and has not handed them out.
+    pub refused: Vec<String>,
+    /// Those of them that it has handed out before. [`super::EverRead`] fills them in.
+    pub lost: Vec<String>,
+    /// These are the entries of `unread`, if `refused` explains all of them.
+    pub(super) refusals: Vec<String>,
+    /// These are the digests of the paths that were read.
+    pub(super) read: Vec<u32>,
+    /// A list of active faults may not have been read.
+    pub(super) lacks_events: bool,
 }
 
 impl Reading {
@@ -53,6 +87,12 @@ impl Reading {
     #[must_use]
     pub fn is_complete(&self) -> bool {
         self.unread.is_empty() && !self.parts.is_empty()
+    }
+
+    /// Whether all has been read but resources that have never been readable, such as those that need a licence.
+    #[must_use]
+    pub fn has_all_that_is_readable(&self) -> bool {
+        !self.parts.is_empty() && self.lost.is_empty() && self.unread.iter().all(|why| self.refusals.contains(why))
     }
 
     /// Returns the faults of its parts, followed by one for each missing part.
@@ -72,11 +112,14 @@ impl Reading {
         }
         let Some(part) = self.part_with(fault) else {
             // An entry of a list of active faults has no other way to end.
-            return fault.is_of(PartKind::Event) && self.is_complete() && !self.is_off;
+            return fault.is_of(PartKind::Event)
+                && self.has_all_that_is_readable()
+                && !self.lacks_events
+                && !self.is_off;
         };
         // A BMC that has yet to find its parts has nothing bad to sum up.
         let sums_up = matches!(part.kind, PartKind::System | PartKind::Chassis);
-        if sums_up && !self.is_complete() {
+        if sums_up && !self.has_all_that_is_readable() {
             return false;
         }
         part.is_judged() && class_of(part) != Some(FaultClass::Broken)
@@ -85,7 +128,10 @@ impl Reading {
     fn part_with(&self, fault: &Fault) -> Option<&Part> {
         // A member of a list such as `Thermal` gets another place when one before it goes.
         let resource = fault.path.split('#').next();
-        let is_namesake = |part: &&Part| part.path.split('#').next() == resource && part.label() == fault.part;
+        // Earlier releases have stored the fault of a leak sensor as that of an ordinary one.
+        let was_sensor = |part: &Part| part.is_leak_sensor && fault.part == format!("sensor {}", part.name);
+        let is_namesake =
+            |part: &&Part| part.path.split('#').next() == resource && (part.label() == fault.part || was_sensor(part));
         let namesakes: Vec<&Part> = self.parts.iter().filter(is_namesake).collect();
         match namesakes.as_slice() {
             // The pass that has found the fault may have read only the part's second listing.

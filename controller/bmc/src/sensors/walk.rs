@@ -3,38 +3,59 @@
 use serde_json::Value;
 
 use super::{
-    part::{Part, PartKind},
+    part::{Part, PartKind, is_name_of_leak_sensor},
     part_list::PartList,
     reader::{Pace, Reader},
     reading::{Layout, Reading},
 };
 use crate::{
-    BmcError,
+    Access, BmcError, Redfish, tables,
     transport::{Call, id_of},
+    vendors::PartPaths,
     words::ROOT,
 };
 
 /// Logs that list only what is wrong now: an iDRAC's, and an XCC's.
 const ACTIVE_FAULTS: [&str; 2] = ["FaultList", "ActiveLog"];
+/// `Thermal` and `Power` have their sensors in these lists.
+const SENSOR_LISTS: [&str; 3] = ["Temperatures", "Fans", "Voltages"];
 
 struct Walk<'a> {
+    redfish: &'a Redfish,
+    access: &'a Access,
     reader: Reader<'a>,
     layout: Layout,
     systems: Vec<(String, Value)>,
     chassis: Vec<(String, Value)>,
     parts: PartList,
+    /// The search for leak detectors takes these from the vendor tables.
+    named: PartPaths,
+    /// A list of active faults could not be read.
+    lacks_events: bool,
 }
 
-pub(super) async fn quick(call: &Call<'_>, layout: Option<Layout>, pace: &Pace) -> Result<Reading, BmcError> {
-    let mut walk = Walk::begin(Reader::new(call, pace), layout).await?;
+pub(super) async fn quick(
+    redfish: &Redfish,
+    access: &Access,
+    layout: Option<Layout>,
+    pace: &Pace,
+) -> Result<Reading, BmcError> {
+    let call = redfish.call(access, "reading its health")?;
+    let mut walk = Walk::begin(redfish, access, Reader::new(&call, pace), layout).await?;
     let outcome = walk.quick().await;
     walk.end(outcome)
 }
 
-pub(super) async fn full(call: &Call<'_>, pace: &Pace) -> Result<Reading, BmcError> {
-    let mut walk = Walk::begin(Reader::new(call, pace), None).await?;
-    let outcome = walk.full(call).await;
+pub(super) async fn full(redfish: &Redfish, access: &Access, pace: &Pace) -> Result<Reading, BmcError> {
+    let call = redfish.call(access, "reading its sensors")?;
+    let mut walk = Walk::begin(redfish, access, Reader::new(&call, pace), None).await?;
+    let outcome = walk.full(&call).await;
     walk.end(outcome)
+}
+
+async fn named_parts(redfish: &Redfish, access: &Access) -> Result<PartPaths, BmcError> {
+    let machine = redfish.recognise(redfish.call(access, "looking for its model")?, access).await?;
+    tables::part_paths(&machine).await
 }
 
 /// Returns the parts in a list that a resource has within itself.
@@ -43,8 +64,18 @@ fn listed_in(path: &str, body: &Value, list: &str, kind: PartKind) -> Vec<Part> 
     members.map(|(at, member)| Part::of(kind, format!("{path}#/{list}/{at}"), member)).collect()
 }
 
+/// Returns the sensors in the lists of a `Thermal` or `Power`.
+fn sensors_in(path: &str, body: &Value) -> Vec<Part> {
+    SENSOR_LISTS.iter().flat_map(|list| listed_in(path, body, list, PartKind::Sensor)).collect()
+}
+
 impl<'a> Walk<'a> {
-    async fn begin(mut reader: Reader<'a>, known: Option<Layout>) -> Result<Self, BmcError> {
+    async fn begin(
+        redfish: &'a Redfish,
+        access: &'a Access,
+        mut reader: Reader<'a>,
+        known: Option<Layout>,
+    ) -> Result<Self, BmcError> {
         let layout = match known {
             Some(layout) => layout,
             None => {
@@ -59,13 +90,29 @@ impl<'a> Walk<'a> {
             }
         };
         reader.expand = layout.expand;
-        Ok(Self { reader, layout, systems: Vec::new(), chassis: Vec::new(), parts: PartList::default() })
+        Ok(Self {
+            redfish,
+            access,
+            reader,
+            layout,
+            systems: Vec::new(),
+            chassis: Vec::new(),
+            parts: PartList::default(),
+            named: PartPaths::default(),
+            lacks_events: false,
+        })
     }
 
     /// Leak detectors come first, so that a slow or failing BMC has shown them before the pass is cut off.
     async fn quick(&mut self) -> Result<(), BmcError> {
         for collection in self.layout.leak_detectors.clone() {
             self.read_detectors(&collection).await?;
+        }
+        for resource in self.layout.leak_sensors.clone() {
+            let dead_before = self.reader.dead_links.len();
+            let body = self.reader.get(&resource).await?;
+            self.add_leak_sensors(resource, &body);
+            self.require_links_after(dead_before);
         }
         if self.layout.is_searched && self.reader.failures == 0 {
             self.read_systems().await?;
@@ -81,6 +128,7 @@ impl<'a> Walk<'a> {
 
     async fn full(&mut self, call: &Call<'_>) -> Result<(), BmcError> {
         self.quick().await?;
+        self.read_named_gpus().await?;
         for (_, system) in self.systems.clone() {
             self.parts_of_system(&system).await?;
         }
@@ -90,10 +138,12 @@ impl<'a> Walk<'a> {
         if self.parts.may_have_empty_bay() {
             self.find_empty_bays().await?;
         }
+        let failures_before = self.reader.failures;
         let managers = self.reader.members(&call.service("Managers").await?).await?;
         for (_, owner) in self.systems.clone().iter().chain(&managers) {
             self.active_faults(owner).await?;
         }
+        self.lacks_events = self.systems.is_empty() || self.reader.failures > failures_before;
         Ok(())
     }
 
@@ -120,7 +170,8 @@ impl<'a> Walk<'a> {
     /// Counts all but the first dead links as unread. On the way to a leak detector, none is harmless.
     fn require_links_after(&mut self, dead_before: usize) {
         for path in self.reader.dead_links.split_off(dead_before) {
-            self.reader.note_unread(format!("the BMC does not find {path}"));
+            let why = format!("the BMC does not find {path}");
+            self.reader.note_refused(path, why);
         }
     }
 
@@ -138,9 +189,71 @@ impl<'a> Walk<'a> {
             }
             found.push(collection);
         }
+        self.search_named_sensors().await?;
+        self.search_sensors().await?;
         if self.reader.failures == failures_before {
             self.layout.leak_detectors.retain(|collection| found.contains(collection));
             self.layout.is_searched = true;
+        }
+        Ok(())
+    }
+
+    /// Adds a resource that is a leak sensor, or those that it has in its lists.
+    fn add_leak_sensors(&mut self, path: String, body: &Value) {
+        if SENSOR_LISTS.iter().any(|list| body[list].is_array()) {
+            for part in sensors_in(&path, body).into_iter().filter(|part| part.is_leak_sensor) {
+                self.parts.add_one(part, &Value::Null);
+            }
+        } else if !body.is_null() {
+            self.parts.add_one(Part::of_leak_sensor(path, body), body);
+        }
+    }
+
+    /// Reads the sensors whose paths speak of leaks. A chassis can have hundreds of others, which a full pass reads.
+    async fn search_sensors(&mut self) -> Result<(), BmcError> {
+        for (_, chassis) in self.chassis.clone() {
+            let Some(collection) = self.reader.path_of(&chassis["Sensors"]) else { continue };
+            for path in self.reader.glance_at(&collection).await? {
+                if !is_name_of_leak_sensor(id_of(&path)) || self.layout.leak_sensors.contains(&path) {
+                    continue;
+                }
+                let body = self.reader.get(&path).await?;
+                let part = Part::of(PartKind::Sensor, path, &body);
+                if part.is_leak_sensor && !body.is_null() {
+                    self.parts.add_one(part, &body);
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Reads the leak sensors that the vendor tables name for this model.
+    async fn search_named_sensors(&mut self) -> Result<(), BmcError> {
+        if !self.redfish.vendor_tables.names_parts() {
+            return Ok(());
+        }
+        match Box::pin(named_parts(self.redfish, self.access)).await {
+            Ok(named) => self.named = named,
+            Err(error) => self.reader.note_unread(error.to_string()),
+        }
+        for pattern in self.named.leak_sensors.clone() {
+            let resources = self.reader.matching(&pattern).await?;
+            if resources.is_empty() {
+                let why = format!("the BMC shows no leak sensor at {}, which a vendor table names", pattern.as_str());
+                self.reader.note_refused(format!("{ROOT}{}", pattern.as_str()), why);
+            }
+            for (path, body) in resources {
+                self.add_leak_sensors(path, &body);
+            }
+        }
+        Ok(())
+    }
+
+    async fn read_named_gpus(&mut self) -> Result<(), BmcError> {
+        for pattern in self.named.gpus.clone() {
+            for (path, body) in self.reader.matching(&pattern).await? {
+                self.parts.add_one(Part { is_gpu: true, ..Part::of(PartKind::Processor, path, &body) }, &body);
+            }
         }
         Ok(())
     }
@@ -214,12 +327,7 @@ impl<'a> Walk<'a> {
         }
         let (thermal_path, thermal) = self.reader.follow(&chassis["Thermal"]).await?;
         let (power_path, power) = self.reader.follow(&chassis["Power"]).await?;
-        let older_sensors = [
-            listed_in(&thermal_path, &thermal, "Temperatures", PartKind::Sensor),
-            listed_in(&thermal_path, &thermal, "Fans", PartKind::Sensor),
-            listed_in(&power_path, &power, "Voltages", PartKind::Sensor),
-        ];
-        for sensor in older_sensors.into_iter().flatten() {
+        for sensor in sensors_in(&thermal_path, &thermal).into_iter().chain(sensors_in(&power_path, &power)) {
             self.parts.add_to_chassis(first, sensor);
         }
         let (_, subsystem) = self.reader.follow(&chassis["PowerSubsystem"]).await?;
@@ -263,11 +371,19 @@ impl<'a> Walk<'a> {
             self.reader.note_unread("the BMC lists no system".to_owned());
         }
         let is_off = self.systems.iter().any(|(_, system)| system["PowerState"].as_str().is_some_and(|it| it != "On"));
+        for sensor in self.parts.all.iter().filter(|part| part.is_leak_sensor) {
+            self.layout.add_leak_sensor(sensor.path.split('#').next().unwrap_or_default());
+        }
         let mut layout = None;
         if !self.parts.all.is_empty() || self.layout.has_leak_detectors() {
             layout = Some(Layout { expand: self.reader.expand, ..self.layout });
         }
-        let Reader { unread, dead_links, .. } = self.reader;
-        Ok(Reading { parts: self.parts.all, unread, dead_links, missing: Vec::new(), is_off, layout })
+        Ok(Reading {
+            parts: self.parts.all,
+            is_off,
+            layout,
+            lacks_events: self.lacks_events,
+            ..self.reader.into_reading()
+        })
     }
 }

@@ -93,6 +93,11 @@ impl VendorTables {
         self.entries().any(|entry| entry.vendor == class && !entry.detect.is_empty())
     }
 
+    /// Whether any model says where its leak sensors or GPUs are.
+    pub(crate) fn names_parts(&self) -> bool {
+        self.entries().any(ModelEntry::names_parts)
+    }
+
     /// The models that a BMC can be, by its class and service root.
     pub(crate) fn candidates(&self, class: Class, root: &Value) -> Vec<&ModelEntry> {
         self.entries().filter(|entry| entry.vendor == class && entry.detect.match_all(root)).collect()

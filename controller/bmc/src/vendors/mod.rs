@@ -8,10 +8,12 @@ mod hpe;
 mod lenovo;
 mod model;
 mod nvidia;
+mod paths;
 mod supermicro;
 mod tables;
 
 pub(crate) use built_in::{account, bios, defaults, lockdown, login, password_name};
 pub use file::{VendorTables, VendorTablesError};
 pub(crate) use model::ModelEntry;
+pub(crate) use paths::{PartPaths, PathPattern};
 pub(crate) use tables::{Attribute, Part, Place, Tables};

@@ -7,6 +7,7 @@ use serde_json::Value;
 
 use super::{
     built_in,
+    paths::PathPattern,
     tables::{Attribute, Part, Place, Tables, Values},
 };
 use crate::{Class, pattern::fits};
@@ -39,6 +40,10 @@ pub(crate) struct ModelEntry {
     bios: Vec<BiosSetting>,
     #[serde(default)]
     lockdown: Vec<LockdownPart>,
+    #[serde(default)]
+    pub(crate) leak_sensors: Vec<PathPattern>,
+    #[serde(default)]
+    pub(crate) gpus: Vec<PathPattern>,
 }
 
 impl TryFrom<ModelEntry> for ModelTable {
@@ -85,6 +90,11 @@ impl ModelEntry {
     /// Whether it depends on more than the service root.
     fn is_conditional(&self) -> bool {
         !self.if_system.is_empty() || !self.if_bios.is_empty()
+    }
+
+    /// Whether it says where leak sensors or GPUs are.
+    pub(crate) fn names_parts(&self) -> bool {
+        !self.leak_sensors.is_empty() || !self.gpus.is_empty()
     }
 
     /// Makes its changes.

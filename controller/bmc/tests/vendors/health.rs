@@ -17,8 +17,8 @@ use axum::{
     response::{IntoResponse as _, Response},
 };
 use bmc::{
-    Access,
-    health::{Pace, PartKind, Reading, Sensors as _, faults},
+    Access, VendorTables,
+    health::{EverRead, Pace, PartKind, Reading, Sensors as _, faults},
 };
 use serde_json::{Value, json};
 
@@ -231,4 +231,117 @@ async fn needs_fixtures_a_recorded_gpu_shows_its_ecc_mode_and_row_remapping() {
     let memory = "/Systems/HGX_Baseboard_0/Memory/GPU_1_DRAM_0";
     let reading = read_with(resources, memory, "/Oem/Nvidia/RowRemappingFailed", json!(true)).await;
     assert_eq!(found(&reading), ["critical row_remapping GPU_1_DRAM_0", "warning ecc_mode GPU_0"]);
+}
+
+/// Returns a machine with these members of `Sensors`, and with this sensor in `Thermal`.
+fn machine_with_sensors(sensors: &[(&str, Value)], in_thermal: &Value) -> Resources {
+    let mut resources = machine(&[]);
+    let mut members = Vec::new();
+    for (id, body) in sensors {
+        members.push(link(&format!("/Chassis/1/Sensors/{id}")));
+        resources.insert(format!("/redfish/v1/Chassis/1/Sensors/{id}"), body.clone());
+    }
+    let chassis = json!({ "Sensors": link("/Chassis/1/Sensors"), "Thermal": link("/Chassis/1/Thermal") });
+    resources.insert("/redfish/v1/Chassis/1".into(), chassis);
+    resources.insert("/redfish/v1/Chassis/1/Sensors".into(), json!({ "Members": members }));
+    resources.insert("/redfish/v1/Chassis/1/Thermal".into(), json!({ "Temperatures": [in_thermal] }));
+    resources
+}
+
+fn sensor(name: &str, health: &str) -> Value {
+    json!({ "Name": name, "Status": { "State": "Enabled", "Health": health } })
+}
+
+#[tokio::test]
+async fn a_sensor_without_a_number_is_a_leak_detector_if_its_name_says_so() {
+    let with = |health: &str| {
+        let mut probe = sensor("LeakDetector 0", health);
+        probe["ReadingUnits"] = "V".into();
+        let sensors = [
+            ("LiquidLeak", sensor("Liquid Leak", health)),
+            ("7", sensor("GPU leakage", health)),
+            ("LeakDetector_0", probe),
+            ("Inlet", sensor("Inlet Temp", health)),
+        ];
+        serve(machine_with_sensors(&sensors, &sensor("CPU_LEAK", health)))
+    };
+    let wet = with("Critical").await;
+    let leaks = ["leak leak_detector CPU_LEAK", "leak leak_detector GPU leakage", "leak leak_detector Liquid Leak"];
+    assert_eq!(found(&client().quick(&wet, None, &pace()).await.unwrap()), leaks[2..]);
+    let full = client().full(&wet, &pace()).await.unwrap();
+    assert_eq!(found(&full), [&leaks[..], &["broken sensor Inlet Temp", "broken sensor LeakDetector 0"]].concat());
+    assert_eq!(found(&client().quick(&wet, full.layout.clone(), &pace()).await.unwrap()), leaks);
+
+    let dry = client().quick(&with("OK").await, full.layout.clone(), &pace()).await.unwrap();
+    assert_eq!(found(&dry), [""; 0]);
+    let mut leak = full.faults().remove(2);
+    assert!(dry.shows_end_of(&leak));
+    leak.part = "sensor Liquid Leak".into();
+    assert!(dry.shows_end_of(&leak), "an earlier release has stored the fault under this name");
+    let gone = client().quick(&serve(machine(&[])).await, full.layout, &pace()).await.unwrap();
+    assert!(!gone.is_complete() && !gone.shows_end_of(&leak));
+}
+
+#[tokio::test]
+async fn a_vendor_table_says_where_a_model_has_its_leak_sensors_and_gpus() {
+    let mut wet = sensor("Tray Wet", "Warning");
+    wet["Reading"] = 1.into();
+    let mut resources = machine_with_sensors(&[("Wet1", wet), ("Inlet", sensor("Inlet", "OK"))], &json!({}));
+    let gpu = json!({ "Status": { "Health": "Critical" }, "SerialNumber": "1654422007043" });
+    resources.insert("/redfish/v1/Chassis/1/PCIeDevices".into(), json!({ "Members": [link("/Cards/GPU3")] }));
+    resources.insert("/redfish/v1/Cards/GPU3".into(), gpu);
+    resources.insert("/redfish/v1/Systems/1".into(), json!({ "Model": "T1" }));
+    let access = serve(resources).await;
+    let with = |model: &str, leak_sensor: &str| {
+        let paths = format!("leak_sensors: [{leak_sensor}], gpus: [/redfish/v1/Chassis/1/PCIeDevices]");
+        let file = format!("models: [{{ name: tray, vendor: generic, if_system: {{ Model: {model} }}, {paths} }}]");
+        client().with_vendor_tables(VendorTables::parse(&file).unwrap())
+    };
+
+    let redfish = with("T1", "Chassis/*/Sensors/Wet*");
+    assert_eq!(found(&redfish.quick(&access, None, &pace()).await.unwrap()), ["leak leak_detector Tray Wet"]);
+    let full = redfish.full(&access, &pace()).await.unwrap();
+    assert_eq!(found(&full), ["leak leak_detector Tray Wet", "critical processor GPU3"]);
+    let other = with("T2", "Chassis/*/Sensors/Wet*").full(&access, &pace()).await.unwrap();
+    assert_eq!(found(&other), ["warning sensor Tray Wet"]);
+    let misspelt = with("T1", "Chassis/1/Sensors/Wat1").quick(&access, None, &pace()).await.unwrap();
+    assert_eq!(misspelt.unread, ["the BMC shows no leak sensor at Chassis/1/Sensors/Wat1, which a vendor table names"]);
+}
+
+#[tokio::test]
+async fn a_fault_says_which_part_to_pull() {
+    let bay = json!({ "PartLocation": { "ServiceLabel": "Box 2:Bay 1" } });
+    let on_board = json!({ "PartLocation": { "ServiceLabel": "GPU_0" }, "PartLocationContext": "Module_0" });
+    for (path, mut body, expected) in [
+        ("/S/Bay1", json!({ "PhysicalLocation": bay, "SerialNumber": "S6C1NA0 " }), "at Box 2:Bay 1, serial S6C1NA0"),
+        ("/DRAM0", json!({ "DeviceLocator": "PROC 1 DIMM 1", "SerialNumber": "N/A" }), "at PROC 1 DIMM 1"),
+        ("/GPU0", json!({ "Location": on_board }), "at Module_0/GPU_0"),
+        ("/Systems/1", json!({ "SerialNumber": "7XK4Q93", "Storage": [link("/S")] }), ""),
+    ] {
+        body["Status"] = json!({ "Health": "Critical" });
+        let faults = read_with(machine_with_parts(), path, "", body).await.faults();
+        let fault = faults.iter().find(|fault| fault.path.ends_with(path)).unwrap();
+        assert_eq!(fault.message_with_location(), expected);
+    }
+}
+
+#[tokio::test]
+async fn only_a_resource_that_has_been_readable_keeps_a_fault_of_the_system() {
+    let mut failed = read_with(machine_with_parts(), "/Systems/1", "/Status/Health", json!("Critical")).await;
+    let fault = failed.faults().remove(0);
+    let mut without_storage = read_with(machine_with_parts(), "/S", "", json!(500)).await;
+    let mut ever_read = EverRead::default();
+    for _ in 0..2 {
+        ever_read.review(&mut without_storage);
+        assert!(!without_storage.is_complete() && without_storage.shows_end_of(&fault));
+    }
+    ever_read.review(&mut failed);
+    ever_read.review(&mut without_storage);
+    assert_eq!(without_storage.lost, ["/redfish/v1/S"]);
+    assert!(!without_storage.shows_end_of(&fault));
+
+    let access = serve(machine_with_parts()).await;
+    let layout = failed.layout.clone();
+    let cut_off = client().quick(&access, layout, &Pace::new(Duration::ZERO, || false)).await.unwrap();
+    assert!(!cut_off.has_all_that_is_readable());
 }

@@ -119,6 +119,9 @@ fn an_invalid_model_is_refused_with_its_cause() {
         ("lockdown: [{ at: bios, name: A, locked: B, unlocked: B }]", "have to differ"),
         ("lockdown: [{ at: bios, name: KCSAPC, remove: true }]", "no part `KCSAPC`"),
         ("lockdown: [{ at: manager_resource, name: A, locked: B, unlocked: C }]", "`resource` needs a value"),
+        ("leak_sensors: [LiquidLeak]", "`LiquidLeak` is no path of a resource"),
+        ("gpus: ['https://bmc/redfish/v1/Chassis/1']", "is no path of a resource"),
+        ("gpus: [Chassis/../GPU]", "is no path of a resource"),
         ("\n- { name: tray, vendor: dell }", "two models have the name `tray`"),
     ] {
         let error = VendorTables::parse(&format!("models:\n- name: tray\n  vendor: ami\n  {fields}\n")).unwrap_err();

@@ -65,7 +65,7 @@ fn sensors(summary: &SensorSummary) -> String {
 }
 
 fn faults(report: &CheckReport) -> String {
-    let row = |fault: &Fault| [fault.class.name().to_owned(), fault.part.clone(), fault.message.clone()];
+    let row = |fault: &Fault| [fault.class.name().to_owned(), fault.part.clone(), fault.message_with_location()];
     let rows = report.sensors.iter().flat_map(|summary| &summary.faults).map(row);
     table(["FAULT", "PART", "MESSAGE"], rows.collect(), "")
 }
