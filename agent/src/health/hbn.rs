@@ -30,28 +30,37 @@ pub(super) fn judge_nvue(answers: Result<(), String>, findings: &mut Findings) {
     }
 }
 
-/// Checks each service that must run. The exit status of `supervisorctl` says only that some program does not run.
-pub(super) fn judge_services(result: &CommandResult, required: &[String], findings: &mut Findings) {
+/// This service forwards no packet, and HBN restarts it on all DPUs at the same time each day (NICo's issue 6436).
+const LOG_SERVICE: &str = "rsyslog";
+
+/// Checks each service that must run, and returns false if HBN may be unable to forward packets. The exit status of
+/// `supervisorctl` says only that some program does not run.
+pub(super) fn judge_services(result: &CommandResult, required: &[String], findings: &mut Findings) -> bool {
     let listed = text_of(result, |output| !output.is_empty());
     let programs = listed.and_then(|text| supervisorctl(text).map_err(|fault| fault.to_string()));
     let programs = match programs {
         Ok(programs) => programs,
         Err(why) => {
             findings.hbn_unreachable(Probe::SupervisorctlStatus, format!("The services cannot be listed: {why}"));
-            return;
+            return false;
         }
     };
     findings.success(Probe::SupervisorctlStatus, None);
+    let mut forwards = true;
     for name in required {
         let program = programs.iter().find(|program| program.name == *name);
         match program.map_or("UNKNOWN", |program| program.state.as_str()) {
             "RUNNING" => findings.success(Probe::ServiceRunning, Some(name)),
             state => {
                 let message = format!("Service {name} is not RUNNING, but {state}");
-                findings.alert(Probe::ServiceRunning, Some(name), Severity::Critical, message);
+                let only_logs = name == LOG_SERVICE;
+                let severity = if only_logs { Severity::Notice } else { Severity::Critical };
+                findings.alert(Probe::ServiceRunning, Some(name), severity, message);
+                forwards &= only_logs;
             }
         }
     }
+    forwards
 }
 
 /// Whether the status command of the DHCP server succeeds.
@@ -154,6 +163,19 @@ pub(super) mod tests {
             let mut findings = Findings::default();
             judge_services(&silent, &required, &mut findings);
             assert_eq!(alerts(&findings), [("SupervisorctlStatus", None)]);
+        }
+    }
+
+    #[test]
+    fn a_log_rotation_holds_no_host_and_hides_no_other_probe() {
+        let required = ["frr", "rsyslog"].map(String::from);
+        for (status, holds_host) in
+            [("frr RUNNING\nrsyslog STARTING\n", false), ("frr STARTING\nrsyslog RUNNING\n", true)]
+        {
+            let mut findings = Findings::default();
+            assert_eq!(judge_services(&printed(3, status), &required, &mut findings), !holds_host);
+            let [alert] = &findings.report().alerts[..] else { panic!("{status}") };
+            assert_eq!(alert.classifications.is_empty(), !holds_host, "{status}");
         }
     }
 

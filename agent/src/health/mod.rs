@@ -53,8 +53,7 @@ pub(crate) async fn check(
     }
     if settings.probes(ProbeFamily::Services) {
         let status = runner.run(&settings.hbn.supervisorctl, &["status"]).await;
-        hbn::judge_services(&status, &settings.health.services, &mut findings);
-        if findings.has_alert(Probe::SupervisorctlStatus) || findings.has_alert(Probe::ServiceRunning) {
+        if !hbn::judge_services(&status, &settings.health.services, &mut findings) {
             return findings;
         }
     }
