@@ -12,6 +12,8 @@
 //! |---|---|---|---|
 //! | `config replace` | `created [rev_id: N]` | reference; a guess for HBN | `names_revisions` |
 //! | `config replace`, bad file | `Error: …` on standard error, status 1 | NICo | |
+//! | `config replace`, a refused form | the same | a guess | `refuses_at_replace` |
+//! | `config show` | the applied configuration | reference; a guess for HBN | |
 //! | `config diff` | YAML, or nothing | NICo | |
 //! | `config diff` | a difference that the apply does not see | NICo; its text is a guess | `phantom_diff` |
 //! | `config diff empty REVISION` | the whole configuration | reference; a guess for HBN | `prints_revisions` |
@@ -105,6 +107,8 @@ pub struct NvAnswers {
     pub asks_to_ignore: bool,
     /// What HBN does not take, although Cumulus Linux does. The words of each refusal are a guess.
     pub refuses: Vec<Refusal>,
+    /// Whether `nv config replace` refuses these forms, and not only the apply. Which step does so on HBN is a guess.
+    pub refuses_at_replace: bool,
 }
 
 /// A form that no source shows on HBN.
@@ -122,6 +126,10 @@ pub enum Refusal {
     PrefixLimits,
     /// `conntrack related`.
     Related,
+    /// `conntrack` in a rule that names no port. NICo tracks only TCP and UDP to a named port.
+    TrackingWithoutPort,
+    /// `icmpv6-type`.
+    Icmpv6Type,
     /// `cl-acltool`: a wildcard other than `swp+` and `bond+`, which are those of the same guide.
     Wildcards,
 }
@@ -156,6 +164,7 @@ impl Default for NvAnswers {
             trial_asks: false,
             asks_to_ignore: false,
             refuses: Vec::new(),
+            refuses_at_replace: false,
         }
     }
 }

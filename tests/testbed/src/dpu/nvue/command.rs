@@ -11,6 +11,7 @@ use clap::{Args, Parser, Subcommand};
 use super::{
     Tree,
     daemon::{ApplyEnd, Nvue},
+    refusals,
     revisions::RevisionState,
     show,
 };
@@ -64,7 +65,7 @@ enum ConfigVerb {
     Detach,
     /// Print a configuration.
     Show {
-        #[arg(long, alias = "rev", default_value = "pending")]
+        #[arg(long, alias = "rev", default_value = "applied")]
         revision: String,
         #[arg(long)]
         applied: bool,
@@ -235,6 +236,12 @@ impl Nvue {
         if let Some(mut base) = base {
             base.merge(tree);
             tree = base;
+        }
+        let answers = &self.scenario.nv.answers;
+        if answers.refuses_at_replace
+            && let Some(reason) = refusals::faults(&tree, &answers.refuses).first()
+        {
+            return Ok(Answer::fails(format!("Error: {reason}\n")));
         }
         let (id, new) = self.revisions.propose(&tree)?;
         Ok(Answer::says(if new && self.scenario.nv.answers.names_revisions {

@@ -8,6 +8,10 @@ pub(super) fn faults(config: &Tree, refuses: &[Refusal]) -> Vec<String> {
     let mut found = Vec::new();
     let is_outbound =
         |list: &str| config.entries(&["interface"]).any(|(_, it)| it.at(&["acl", list, "outbound"]).is_some());
+    let names_port = |list: &str, rule: &str| {
+        let has = |end| config.at(&["acl", list, "rule", rule, "match", "ip", end]).is_some();
+        has("source-port") || has("dest-port")
+    };
     let mut look = |path: &[&str]| {
         let refusal = match *path {
             ["interface", _, "link", "state", "down"] => Refusal::LinkDown,
@@ -17,6 +21,10 @@ pub(super) fn faults(config: &Tree, refuses: &[Refusal]) -> Vec<String> {
             ["interface", _, "ip", "neighbor-discovery"] => Refusal::NeighborDiscovery,
             [.., "prefix-limits"] => Refusal::PrefixLimits,
             [.., "conntrack", "related"] => Refusal::Related,
+            ["acl", list, "rule", rule, "match", "conntrack"] if !names_port(list, rule) => {
+                Refusal::TrackingWithoutPort
+            }
+            [.., "icmpv6-type"] => Refusal::Icmpv6Type,
             _ => return,
         };
         if refuses.contains(&refusal) {
