@@ -11,6 +11,7 @@
 //! fabric                                  `fabric-agent`, the other program: InfiniBand partitions
 //! agent                                   one pass after the other
 //! program                                 the agent's own builds
+//! card                                    whether the agent would work on a card
 //! apply                                   makes the DPU run a target
 //! metadata                                tells the host about its instance
 //! desired                                 what the controller wants, and the files for it
@@ -27,6 +28,7 @@
 
 mod agent;
 mod apply;
+mod card;
 mod config;
 mod controller;
 mod desired;
@@ -43,7 +45,8 @@ pub mod render;
 pub mod simulated;
 mod state;
 
-pub use agent::{Agent, AgentError, Inspected, Pass, capture, inspect_installation};
+pub use agent::{Agent, AgentError, Inspected, Pass, inspect_installation};
+pub use card::{CardDepth, CardError, CardReport, CardRow, CardVerdict, RowOutcome, capture, capture_card, check_card};
 pub use config::{ConfigFault, LogFormat, Settings};
 pub use health::{PREVENT_ALLOCATIONS, PREVENT_HOST_STATE_CHANGES, Probe};
 pub use program::{Program, ProgramStatus};
@@ -52,7 +55,7 @@ pub use state::{LastResponse, MAX_FILE_BYTES, Runs, StateDirLock, StatusFile};
 #[cfg(test)]
 mod tests {
     /// From the lowest to the highest.
-    const ROOMS: [testbed::Room<'static>; 17] = [
+    const ROOMS: [testbed::Room<'static>; 18] = [
         ("simulated", &[]),
         ("parse", &[]),
         ("lint", &[]),
@@ -66,6 +69,7 @@ mod tests {
         ("desired", &[]),
         ("metadata", &[]),
         ("apply", &[]),
+        ("card", &[]),
         ("program", &["Program"]),
         ("agent", &[]),
         ("fabric", &[]),

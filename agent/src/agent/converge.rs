@@ -10,8 +10,8 @@ use super::{
 };
 use crate::{
     apply::{
-        ApplyFault, Cause, FormerState, KnownState, Plan, apply, dhcp_in_doubt, drop_stale_startup, on_disk, plan,
-        restore,
+        ApplyFault, Cause, FormerState, KnownState, Plan, apply, dhcp_in_doubt, drop_stale_startup, keep_former,
+        on_disk, plan, restore,
     },
     desired::Target,
     hbn::applied_revision,
@@ -175,6 +175,9 @@ impl Agent {
     }
 
     async fn apply_once(&mut self, target: &Target, is_controller_reachable: bool) -> Result<(), ApplyFault> {
+        if self.keeps_former {
+            Box::pin(keep_former(&self.settings, &self.applied, self.dpu.marker().is_some())).await;
+        }
         let (plan, began) = (self.plan_for(target), system_now());
         tracing::debug!(?plan, nvue = target.nvue.short(), "applying");
         let before =

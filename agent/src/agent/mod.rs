@@ -1,7 +1,6 @@
 //! The agent's loop: each pass goes from the controller's response to the report. `cli` runs it. What is known about
 //! the DPU is in [`Dpu`], without I/O; this file does the I/O and reports events to it.
 
-mod capture;
 mod converge;
 mod dpu;
 mod drift;
@@ -31,7 +30,6 @@ use crate::{
     render::{Expectations, HostInterfaces},
     state::{AppliedDir, Digest, FailedTrials, Marker, StatusFile},
 };
-pub use capture::capture;
 use dpu::{Contact, Dpu};
 use drift::DriftWatch;
 pub use installation::{Inspected, inspect_installation};
@@ -59,6 +57,8 @@ pub struct Agent {
     running_templates: String,
     /// The program that runs this agent, if it can be replaced.
     program: Option<Program>,
+    /// Whether it keeps a copy of the configuration that it replaces first.
+    keeps_former: bool,
     /// The status file as it was written last.
     status: Option<StatusFile>,
 }
@@ -97,6 +97,12 @@ impl Agent {
         Ok(Self::open(settings))
     }
 
+    /// Makes the agent keep a copy of the card's configuration in the state directory, before it first replaces that.
+    #[must_use]
+    pub fn keeping_former(self) -> Self {
+        Self { keeps_former: true, ..self }
+    }
+
     fn open(settings: Settings) -> Self {
         let applied = AppliedDir::new(&settings.state_dir);
         let period = settings.period.clone();
@@ -116,6 +122,7 @@ impl Agent {
             was_settling: false,
             running_templates: String::new(),
             program: None,
+            keeps_former: false,
             status: None,
             settings,
         }

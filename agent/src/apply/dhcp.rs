@@ -134,7 +134,7 @@ impl<'a> DhcpService<'a> {
     }
 
     /// Restores files and makes the server read them; if there were none, or it was not running, it is stopped.
-    pub(crate) async fn restore(&self, backup: DhcpBackup) -> Result<(), DhcpFault> {
+    pub(super) async fn restore(&self, backup: DhcpBackup) -> Result<(), DhcpFault> {
         let stopped = backup.stopped || backup.files.iter().all(|(_, text)| text.is_none());
         for (path, text) in backup.files {
             match text {

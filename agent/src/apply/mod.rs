@@ -5,11 +5,12 @@
 //! reaches the site: by NVUE if it can, else by applying the previous text. Isolation and quarantine are never on trial
 //! and never undone. The marker is written when both run; until then everything needed to undo the change is on
 //! disk. The previous configuration is reported as running only if that is certain: nothing was done, or NVUE confirmed
-//! it. Only `agent` calls this module.
+//! it. Only `agent` and `card` call this module.
 
 mod backup;
 mod change;
 mod dhcp;
+mod former;
 mod nvue;
 mod outcome;
 mod plan;
@@ -24,8 +25,6 @@ use types::steady_now;
 use self::{
     backup::DhcpBackup,
     change::{Change, Direction},
-    dhcp::DhcpService,
-    nvue::{Nvue, NvueDone, ReplaceOptions},
     outcome::Done,
     plan::DhcpStep,
     representors::is_virtual,
@@ -37,10 +36,12 @@ use crate::{
 };
 
 pub(crate) use backup::dhcp_in_doubt;
-pub(crate) use dhcp::on_disk;
+pub(crate) use dhcp::{DhcpFault, DhcpService, on_disk};
+pub(crate) use former::{FormerCopy, keep_former};
+pub(crate) use nvue::{Nvue, NvueDone, NvueFault, ReplaceOptions};
 pub(crate) use outcome::{ApplyFault, Cause, FormerState};
 pub(crate) use plan::{KnownState, Plan, plan};
-pub(crate) use policy::{ACLTOOL, Policy, obstacle as policy_obstacle};
+pub(crate) use policy::{ACLTOOL, Policy, install as install_policy, obstacle as policy_obstacle};
 pub(crate) use representors::Representors;
 pub(crate) use startup::drop_stale_startup;
 

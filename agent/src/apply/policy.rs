@@ -124,7 +124,8 @@ pub(crate) fn obstacle(hbn: &HbnSection) -> Option<String> {
 /// The program that installs all policy files of HBN.
 pub(crate) const ACLTOOL: &str = "cl-acltool";
 
-async fn install(hbn: &HbnSection, text: &str) -> Result<(), String> {
+/// Writes the policy file and installs it. A file that is refused is replaced by the former one.
+pub(crate) async fn install(hbn: &HbnSection, text: &str) -> Result<(), String> {
     if let Some(obstacle) = obstacle(hbn) {
         return Err(obstacle);
     }
@@ -134,6 +135,21 @@ async fn install(hbn: &HbnSection, text: &str) -> Result<(), String> {
     if is_new {
         write_public(&file, text.as_bytes()).map_err(|error| format!("cannot write {}: {error}", file.display()))?;
     }
+    let Err(why) = load_policy_files(hbn).await else { return Ok(()) };
+    // NVUE installs its own lists together with all files here, so one that is refused would make each apply fail.
+    let back = match former {
+        Some(_) if !is_new => Ok(()),
+        Some(former) => write_public(&file, former.as_bytes()),
+        None => remove(&file),
+    };
+    Err(match back {
+        Ok(()) => why,
+        Err(error) => format!("{why}; {} cannot be restored: {error}", file.display()),
+    })
+}
+
+/// Installs the rules of all files in the directory of policies.
+pub(super) async fn load_policy_files(hbn: &HbnSection) -> Result<(), String> {
     let complains = |text: &str| matches!(apply_answer(text), ApplyAnswer::Failed(_));
     let why = match run(&hbn.command(&hbn.acltool, ACLTOOL), &["-i"], hbn.command_timeout).await {
         Ok(output) if output.success() && !complains(&output.both()) => return Ok(()),
@@ -145,16 +161,7 @@ async fn install(hbn: &HbnSection, text: &str) -> Result<(), String> {
         }
         Err(fault) => fault.to_string(),
     };
-    // NVUE installs its own lists together with all files here, so one that is refused would make each apply fail.
-    let back = match former {
-        Some(_) if !is_new => Ok(()),
-        Some(former) => write_public(&file, former.as_bytes()),
-        None => remove(&file),
-    };
-    Err(match back {
-        Ok(()) => why,
-        Err(error) => format!("{why}; {} cannot be restored: {error}", file.display()),
-    })
+    Err(why)
 }
 
 fn read(file: &Path) -> Option<String> {

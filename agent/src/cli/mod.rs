@@ -30,7 +30,7 @@ pub(crate) struct Cli {
 enum Command {
     /// Run as a daemon; the default.
     Run,
-    /// Check the installation and the DPU once and print what was found; changes nothing.
+    /// Say whether the agent would work on this card, and check its installation; only `--apply` changes anything.
     Check(check::Check),
     /// Print what a parser reads in a command's output, as JSON.
     Parse(parse::Parse),
@@ -43,10 +43,11 @@ enum Command {
 impl Cli {
     pub(crate) fn run(self) -> anyhow::Result<ExitCode> {
         let given = self.config.as_deref();
-        let settings = || Settings::load(given.unwrap_or(Path::new("/etc/dpu-agent/config.toml")));
+        let usual = Path::new("/etc/dpu-agent/config.toml");
+        let settings = || Settings::load(given.unwrap_or(usual));
         match self.command.unwrap_or(Command::Run) {
             Command::Run => run::run(settings()?),
-            Command::Check(check) => check.run(settings()?),
+            Command::Check(check) => check.run(given, usual),
             Command::Parse(parse) => parse.run(),
             Command::Render(render) => render.run(given.map(Settings::load).transpose()?.as_ref()),
             Command::Status(status) => status.run(&settings()?),

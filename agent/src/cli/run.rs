@@ -51,7 +51,7 @@ async fn passes(settings: Settings, program: Program) -> anyhow::Result<ExitCode
         tracing::info!("without `dhcp.kea_hooks` Kea knows the host by its MAC address, not by its port");
     }
     let trial_end = Instant::now() + settings.updates.trial;
-    let mut agent = Agent::new(settings)?.run_by(program);
+    let mut agent = Agent::new(settings)?.run_by(program).keeping_former();
     notify(&[NotifyState::Ready]);
     loop {
         // A signal during a pass waits for its end, so that no change is left half-way.

@@ -5,7 +5,7 @@ use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use super::{command::ask, nvue_http};
 use crate::{
     config::HbnSection,
-    parse::{changed_places, revision_applied},
+    parse::{changed_places, nv_document, revision_applied},
 };
 
 /// NVUE's applied revision.
@@ -20,6 +20,27 @@ pub(crate) async fn applied_revision(hbn: &HbnSection) -> Result<String, String>
         }
         None => ask(&hbn.nv, &["config", "revision", "-o", "json"], hbn.command_timeout, revision_applied).await,
     }
+}
+
+/// Returns the applied configuration as a file for `nv config replace`. NVUE may hide secrets in it.
+///
+/// # Errors
+/// Says why it is not known, without quoting the configuration.
+pub(crate) async fn applied_configuration(hbn: &HbnSection) -> Result<String, String> {
+    let Some(rest) = &hbn.rest else {
+        let shown = ask(&hbn.nv, &["config", "show"], hbn.command_timeout, |text| Ok(text.to_owned())).await?;
+        if shown.trim().is_empty() || nv_document(&shown).is_err() {
+            return Err("`nv config show` prints no configuration".into());
+        }
+        // Some releases print the header without its dash.
+        return Ok(if shown.starts_with("header:") { format!("- {shown}") } else { shown });
+    };
+    let text = nvue_http::get(rest, "/nvue_v1/?rev=applied&filled=false", hbn.command_timeout).await?;
+    let Ok(serde_json::Value::Object(mut set)) = serde_json::from_str(&text) else {
+        return Err("NVUE answers with no configuration".into());
+    };
+    set.remove("header");
+    Ok(format!("- set: {}\n", serde_json::Value::Object(set)))
 }
 
 /// Where the applied revision differs from another one.

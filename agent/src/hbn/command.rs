@@ -4,11 +4,12 @@
 use std::{
     io::ErrorKind,
     process::{ExitStatus, Stdio},
-    time::Duration,
+    time::{Duration, Instant},
 };
 
 use tokio::{io::AsyncReadExt as _, process::Command};
 
+use super::record::{self, Call};
 use crate::parse::{ParseFault, excerpt};
 
 /// Most bytes that are read from one output; a command that prints more is stopped.
@@ -63,7 +64,18 @@ pub(crate) enum CommandFault {
 
 /// Runs a command with nothing on its standard input, in a process group of its own. The whole group is killed on
 /// timeout, so that no child process is left.
-pub(crate) async fn run(prefix: &[String], arguments: &[&str], limit: Duration) -> Result<CommandOutput, CommandFault> {
+pub(crate) async fn run(prefix: &[String], arguments: &[&str], limit: Duration) -> CommandResult {
+    let began = Instant::now();
+    let result = execute(prefix, arguments, limit).await;
+    record::note(&|| {
+        let call = Call::new(prefix, arguments, began.elapsed());
+        let Ok(output) = &result else { return call };
+        Call { exit: output.status.code(), stdout: output.stdout.clone(), stderr: output.stderr.clone(), ..call }
+    });
+    result
+}
+
+async fn execute(prefix: &[String], arguments: &[&str], limit: Duration) -> CommandResult {
     let name = || prefix.iter().map(String::as_str).chain(arguments.iter().copied()).collect::<Vec<_>>().join(" ");
     let start = |reason: String| CommandFault::Start { command: name(), reason };
     let Some((program, first)) = prefix.split_first() else { return Err(start("no command is configured".into())) };

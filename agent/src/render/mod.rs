@@ -32,8 +32,8 @@ pub use files::{
     Expectations, ProvedFiles, RenderedFiles, TenantPeer, files, isolated, proved_files, proved_isolation,
 };
 pub(crate) use host_interfaces::HostInterfaces;
-pub(crate) use nvue::Detour;
 pub use nvue::NvueFile;
+pub(crate) use nvue::{Detour, without_sessions};
 pub(crate) use policy::policy_of;
 pub use policy::{policy, policy_for};
 pub(crate) use public_addresses::{PublicRouting, nvue_without_public_addresses};

@@ -1,11 +1,21 @@
-//! What `dpu-agent check --capture` saves is read by the parsers, and has no secret.
+//! What `dpu-agent check --capture` saves is read by the parsers, has no secret, and can be replayed.
 
 use std::{env, fs, path::Path};
 
-use agent::{Settings, capture, parse::Kind};
-use serde_json::json;
+use agent::{
+    Settings, capture,
+    parse::{Kind, apply_answer},
+};
+use clap::Parser as _;
+use serde_json::{Value, json};
+use testbed::{NvArgs, Refusal, run_nv};
 
-use crate::{answers::answer, sim::new_dpu};
+use crate::{
+    answers::answer,
+    checking_a_card::owned_card,
+    process::output,
+    sim::{Dpu, new_dpu},
+};
 
 /// The parsers that have read a file of a capture. Fails if one refuses what a command printed that succeeded.
 fn read(directory: &Path) -> Vec<String> {
@@ -48,5 +58,61 @@ async fn a_capture_is_read_by_the_parsers_and_has_no_secret() {
     assert_eq!((dpu.running(), dpu.written()), (running, written), "it has changed something");
     if let Some(directory) = env::var_os("DPU_CAPTURE") {
         assert!(!read(directory.as_ref()).is_empty());
+    }
+}
+
+/// Gives the stand-in each file of a capture with the same commands of `nv`. Returns how many answers were compared,
+/// and those that the agent would read in another way than the card's.
+fn replay(directory: &Path, stand_in: &Dpu) -> (usize, Vec<String>) {
+    let exchanges: Vec<Value> = serde_json::from_slice(&fs::read(directory.join("EXCHANGES.json")).unwrap()).unwrap();
+    let meaning = |is_success, text: &str| (is_success, std::mem::discriminant(&apply_answer(text)));
+    let mut compared = 0;
+    let mut differences = Vec::new();
+    for exchange in &exchanges {
+        stand_in.write("sample.yaml", exchange["file"].as_str().unwrap());
+        for call in exchange["calls"].as_array().unwrap() {
+            let command = call["command"].as_str().unwrap();
+            // The card's paths and numbers of revisions mean nothing to the stand-in.
+            let line = match command.split(' ').collect::<Vec<_>>()[..] {
+                ["nv", "config", "replace", _] => stand_in.placed("nv config replace {dpu}/sample.yaml"),
+                ["nv", "config", "apply", _, end @ "--confirm-no"] => format!("nv config apply {end}"),
+                ["nv", "config", "apply" | "detach", ..] | ["nv", "config", "diff"] => command.to_owned(),
+                _ => continue,
+            };
+            let ours = run_nv(&stand_in.dir, NvArgs::parse_from(line.split(' '))).unwrap();
+            let theirs = format!("{}{}", call["stdout"].as_str().unwrap(), call["stderr"].as_str().unwrap());
+            compared += 1;
+            if meaning(call["exit"] == 0, &theirs) != meaning(ours.code == 0, &(ours.stdout.clone() + &ours.stderr)) {
+                let subject = exchange["subject"].as_str().unwrap();
+                differences.push(format!("{subject}, `{command}`: the card says {theirs:?}, the stand-in {ours:?}"));
+            }
+        }
+    }
+    (compared, differences)
+}
+
+/// With `DPU_CAPTURE`, this fails for each answer of that card that the stand-in lacks.
+#[tokio::test(flavor = "current_thread")]
+async fn a_capture_of_the_samples_shows_where_the_stand_in_differs() {
+    let mut card = owned_card();
+    card.refuses(&[Refusal::PrefixLimits]);
+    let directory = card.dir.join("capture");
+    let (code, stdout, _) =
+        output(&card, &["check", "--apply", "--yes", "--capture", directory.to_str().unwrap()]).await;
+    assert_eq!(code, 0, "{stdout}");
+    let files = fs::read_dir(&directory).unwrap().map(|file| fs::read_to_string(file.unwrap().path()).unwrap());
+    let all: String = files.collect();
+    assert!(!all.contains("canary") && all.contains("vtysh -c show running-config") && all.contains(&stdout));
+
+    let (compared, differences) = replay(&directory, &owned_card());
+    assert!(compared > 40, "{compared}");
+    assert!(differences[0].starts_with("limit of a host's routes, `nv config apply -y`"), "{differences:#?}");
+    let mut corrected = owned_card();
+    corrected.refuses(&[Refusal::PrefixLimits]);
+    assert_eq!(replay(&directory, &corrected).1, [""; 0]);
+
+    if let Some(directory) = env::var_os("DPU_CAPTURE") {
+        let (_, differences) = replay(directory.as_ref(), &owned_card());
+        assert!(differences.is_empty(), "{differences:#?}");
     }
 }

@@ -6,6 +6,7 @@
 mod answers;
 mod authority;
 mod capturing;
+mod checking_a_card;
 mod cutting_off;
 mod forms;
 mod hostile_templates;

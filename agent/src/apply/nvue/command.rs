@@ -58,6 +58,23 @@ impl<'a> NvCommand<'a> {
         done
     }
 
+    pub(super) async fn rehearse(&self, text: &str) -> Result<Diff, NvueFault> {
+        StagedFile::write(self.hbn.nvue_file_here(), text)?;
+        let found = match self.replace_once().await {
+            Ok(_) => self.diff().await,
+            Err(fault) => Err(fault),
+        };
+        self.detach().await;
+        found
+    }
+
+    pub(super) async fn is_in_use(&self) -> Result<bool, NvueFault> {
+        if self.diff().await? != Diff::Empty {
+            return Ok(true);
+        }
+        Ok(self.revisions().await.unwrap_or_default().iter().any(Revision::is_on_trial))
+    }
+
     async fn replace_staged(&self, text: &str, attempt: &Attempt<'_>) -> Result<NvueDone, NvueFault> {
         let first = self.offer(text, attempt).await?;
         if let Offer::Done(done) = first {

@@ -13,7 +13,7 @@ mod trial;
 use std::cell::RefCell;
 
 use self::{attempt::Attempt, command::NvCommand, journal::Journal, outcome::APPLY, rest::NvRest};
-use crate::{config::HbnSection, hbn::run, state::AppliedDir};
+use crate::{config::HbnSection, hbn::run, parse::Diff, state::AppliedDir};
 
 pub(crate) use attempt::ReplaceOptions;
 pub(crate) use outcome::{NvueDone, NvueFault};
@@ -46,6 +46,16 @@ impl<'a> Nvue<'a> {
             NvueDone::Unchanged if self.journal.is_half() => self.repair(text, options.at_once).await,
             done => Ok(done),
         }
+    }
+
+    /// Has `nv` read `text` as a pending revision, and drops that again. Returns how it differs from what runs.
+    pub(crate) async fn rehearse(&self, text: &str) -> Result<Diff, NvueFault> {
+        NvCommand::new(self.hbn).rehearse(text).await
+    }
+
+    /// Returns true if `nv` shows a change that is pending or on trial.
+    pub(crate) async fn is_in_use(&self) -> Result<bool, NvueFault> {
+        NvCommand::new(self.hbn).is_in_use().await
     }
 
     /// NVUE calls `text` applied, but an apply broke off since. It does nothing for an equal revision, so it gets one

@@ -99,6 +99,18 @@ impl Detour {
     }
 }
 
+/// Returns the file without its BGP sessions on these uplinks, so that no switch learns a route from it. Returns `None`
+/// if a session with anybody but the host would be left.
+pub(crate) fn without_sessions(text: &str, uplinks: &[String]) -> Option<String> {
+    let mut root = lint::read_unchecked(text)?;
+    for uplink in uplinks {
+        remove(&mut root, &["vrf", "default", "router", "bgp", "neighbor", uplink]);
+    }
+    let neighbors = root.get(["vrf", "default", "router", "bgp", "neighbor"]).into_iter().flat_map(Node::entries);
+    let mut groups = neighbors.map(|(_, neighbor)| neighbor.get(["peer-group"]).and_then(Node::value));
+    groups.all(|group| group == Some("tenant")).then(|| document(&root))
+}
+
 /// In a path, any name.
 const ANY: &str = "*";
 

@@ -21,7 +21,7 @@ use super::{
 use crate::lint::{self, LintError, Node};
 
 pub(super) use file::ProvedText;
-pub(crate) use forms::Detour;
+pub(crate) use forms::{Detour, without_sessions};
 pub(super) use isolated::isolated;
 
 /// NVUE's file for a configuration.

@@ -2,19 +2,23 @@
 
 use std::{fmt::Write as _, io, path::Path};
 
+use super::{
+    masking::{masked, secrets, without},
+    report::CardReport,
+};
 use crate::{
     Settings,
     apply::ACLTOOL,
     hbn::{HbnContainer, run},
     health::NEIGHBORS,
     parse::SS_ARGUMENTS,
-    state::{IntentFile, write_private},
+    state::write_private,
 };
 
 /// The table of a capture's files.
 const INDEX: &str = "CAPTURES.tsv";
-/// A key with one of these in its name has a secret as its value, or below it.
-const SECRET_KEYS: [&str; 7] = ["password", "secret", "token", "community", "passphrase", "psk", "key"];
+/// This file has each sample, with the commands that were run for it and their answers.
+const EXCHANGES: &str = "EXCHANGES.json";
 
 /// Writes the output of each command into `directory`, and lists file, parser, command and exit status in
 /// `CAPTURES.tsv`. Secrets are masked.
@@ -70,56 +74,21 @@ pub async fn capture(mut settings: Settings, directory: &Path) -> io::Result<()>
     write_private(&directory.join(INDEX), index.as_bytes())
 }
 
-/// The secrets that the agent knows itself.
-fn secrets(settings: &Settings) -> Vec<String> {
-    let intent = IntentFile::new(&settings.state_dir).read().ok().flatten();
-    let bgp = intent.as_ref().and_then(|intent| intent.last()?.bgp_leaf_session_password.clone());
-    let rest =
-        settings.hbn.rest.as_ref().and_then(|it| types::read_secret(&it.password_file, crate::MAX_FILE_BYTES).ok());
-    bgp.into_iter().chain(rest.map(|text| text.trim().to_owned())).filter(|secret| !secret.is_empty()).collect()
-}
-
-/// A text without `secrets`, and without what stands at or below a secret's key in YAML or indented JSON.
-fn masked(text: &str, secrets: &[String]) -> String {
-    let mut masked = String::new();
-    let mut secret_level = None;
-    for line in text.lines() {
-        let level = line.len() - line.trim_start().len();
-        if secret_level.is_some_and(|secret| level > secret || line.trim().is_empty()) {
-            continue;
-        }
-        secret_level = None;
-        let is_secret = |key: &str| SECRET_KEYS.iter().any(|word| key.to_ascii_lowercase().contains(word));
-        match line.split_once(':').filter(|(key, _)| is_secret(key)) {
-            Some((key, value)) => {
-                secret_level = Some(level);
-                let value = match value.trim() {
-                    opening @ ("{" | "[") => opening,
-                    value if value.ends_with(',') => "\"*\",",
-                    _ => "\"*\"",
-                };
-                masked.extend([key, ": ", value]);
-            }
-            None => masked.push_str(line),
-        }
-        masked.push('\n');
+/// Adds a card's report to a capture, as text and as JSON, and the answers to each sample. Secrets are masked.
+///
+/// # Errors
+/// Fails if a file cannot be written.
+pub fn capture_card(report: &CardReport, directory: &Path) -> io::Result<()> {
+    let secrets = &report.secrets;
+    let mut public = report.clone();
+    for row in public.parts.iter_mut().chain(&mut public.samples).chain(&mut public.assumptions) {
+        row.detail = without(&row.detail, secrets);
     }
-    secrets.iter().fold(masked, |text, secret| text.replace(secret, "masked"))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn secrets_are_masked_and_the_form_stays() {
-        for (text, left) in [
-            ("a:\n  hashed-password: $6$x\n  b: 1\n", "a:\n  hashed-password: \"*\"\n  b: 1\n"),
-            ("readonly-community:\n  public:\n    x: 1\nb: 1\n", "readonly-community: \"*\"\nb: 1\n"),
-            ("{\n \"token\": \"x\",\n \"key\": {\n  \"y\": 1\n }\n}\n", "{\n \"token\": \"*\",\n \"key\": {\n }\n}\n"),
-            ("hunter2 is too weak\n", "masked is too weak\n"),
-        ] {
-            assert_eq!(masked(text, &["hunter2".to_owned()]), left);
-        }
+    for call in public.exchanges.iter_mut().flat_map(|exchange| &mut exchange.calls) {
+        call.stdout = masked(&call.stdout, secrets);
+        call.stderr = masked(&call.stderr, secrets);
     }
+    write_private(&directory.join("REPORT.txt"), public.to_string().as_bytes())?;
+    write_private(&directory.join("REPORT.json"), serde_json::to_string_pretty(&public)?.as_bytes())?;
+    write_private(&directory.join(EXCHANGES), serde_json::to_string_pretty(&public.exchanges)?.as_bytes())
 }

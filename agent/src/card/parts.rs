@@ -1,0 +1,110 @@
+//! Looks for the programs, directories and ports that the agent needs in HBN. It changes nothing.
+
+use super::report::{CardRow, RowOutcome};
+use crate::{
+    Settings,
+    apply::{ACLTOOL, policy_obstacle},
+    config::HbnSection,
+    hbn::{CommandResult, applied_revision, links, run},
+    parse::{SS_ARGUMENTS, containers, running},
+    render::Environment,
+};
+
+/// Says whether HBN's container runs, from what `crictl ps` has printed.
+pub(super) fn container(listing: &CommandResult, name: &str) -> CardRow {
+    const SUBJECT: &str = "HBN's container";
+    let listed = match listing {
+        Ok(output) if output.success() => containers(&output.stdout).map_err(|fault| fault.to_string()),
+        Ok(output) => Err(output.ending()),
+        Err(fault) => Err(fault.to_string()),
+    };
+    match listed {
+        Ok(all) if running(&all, name).is_some() => CardRow::new(SUBJECT, RowOutcome::Found, name),
+        Ok(_) => CardRow::missing(SUBJECT, &format!("no container {name} runs"), true),
+        Err(why) => CardRow::missing(SUBJECT, &format!("containers cannot be listed: {why}"), true),
+    }
+}
+
+pub(super) fn release(environment: &Environment) -> CardRow {
+    const SUBJECT: &str = "release of HBN";
+    match &environment.hbn_version {
+        Some(version) => CardRow::new(SUBJECT, RowOutcome::Found, &version.to_string()),
+        None => CardRow::not_checked(SUBJECT, "HBN does not name it, so a current one is assumed"),
+    }
+}
+
+/// Runs each program with arguments that only read.
+pub(super) async fn programs(settings: &Settings) -> Vec<CardRow> {
+    let hbn = &settings.hbn;
+    let programs: [(&str, &[String], &[&str], bool); 7] = [
+        ("nv", &hbn.nv, &["config", "diff"], hbn.rest.is_none()),
+        (ACLTOOL, &hbn.command(&hbn.acltool, ACLTOOL), &["-L", "ip"], true),
+        ("supervisorctl", &hbn.supervisorctl, &["status"], true),
+        ("vtysh", &hbn.vtysh, &["-c", "show bgp summary json"], false),
+        ("ip", &hbn.ip, &["-j", "link", "show"], false),
+        ("bridge", &hbn.bridge, &["-j", "fdb", "show"], false),
+        ("ss", &hbn.command(&[], "ss"), &SS_ARGUMENTS, false),
+    ];
+    let mut rows = Vec::new();
+    for (name, command, arguments, is_needed) in programs {
+        if command.is_empty() {
+            rows.push(CardRow::not_checked(name, "the settings do not say how to run it"));
+            continue;
+        }
+        rows.push(match run(command, arguments, hbn.command_timeout).await {
+            Ok(output) if output.success() => CardRow::new(name, RowOutcome::Found, ""),
+            // It exits with 3 if any of its programs is stopped.
+            Ok(output) if name == "supervisorctl" && output.status.code() == Some(3) => {
+                CardRow::new(name, RowOutcome::Found, "")
+            }
+            // A card without a configuration has no BGP daemon yet.
+            Ok(output) if output.both().contains("bgpd is not running") => {
+                CardRow::new(name, RowOutcome::Found, "bgpd is not running")
+            }
+            Ok(output) => CardRow::missing(name, &output.ending(), is_needed),
+            Err(fault) => CardRow::missing(name, &fault.to_string(), is_needed),
+        });
+    }
+    if let Some(obstacle) = policy_obstacle(hbn) {
+        rows.push(CardRow::missing("place of the policy file", &obstacle, true));
+    }
+    rows
+}
+
+/// Only the kernel lists the ports that no configuration names yet, so this needs `ip` in HBN.
+pub(super) async fn ports(hbn: &HbnSection, environment: &Environment) -> Vec<CardRow> {
+    if hbn.ip.is_empty() {
+        return vec![CardRow::not_checked("ports", "`hbn.ip` is not set")];
+    }
+    let present = match links(&hbn.ip, hbn).await {
+        Ok(present) => present,
+        Err(why) => return vec![CardRow::not_checked("ports", &why)],
+    };
+    let row = |port: &str, remedy: &str, is_needed: bool| {
+        let subject = format!("port {port}");
+        if present.iter().any(|link| link.name == port) {
+            CardRow::new(&subject, RowOutcome::Found, "")
+        } else {
+            CardRow::missing(&subject, remedy, is_needed)
+        }
+    };
+    let mut rows = Vec::new();
+    for uplink in environment.uplinks() {
+        rows.push(row(&uplink, "name the card's uplinks in `hbn.uplinks`", true));
+    }
+    rows.push(row(&environment.physical_port(), "HBN has no port to the host", true));
+    if let Some(port) = environment.metadata_interface() {
+        rows.push(row(&port, "the metadata service needs it; see `hbn.metadata_interface`", false));
+    }
+    rows
+}
+
+pub(super) const REVISIONS: &str = "`nv config revision`";
+
+pub(super) async fn revisions(hbn: &HbnSection) -> CardRow {
+    if applied_revision(hbn).await.is_ok() {
+        CardRow::new(REVISIONS, RowOutcome::Accepted, "")
+    } else {
+        CardRow::new(REVISIONS, RowOutcome::Fallback, "the agent runs trials itself, and compares configurations")
+    }
+}
