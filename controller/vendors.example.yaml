@@ -4,6 +4,9 @@
 # Every entry that matches a machine applies, later ones over earlier ones. The two below are built in, and come before
 # the site's; an entry with the same name replaces one.
 #
+# Beside `models`, a file can have `use: [plain-ami]`. That shipped entry accepts machines with AMI's firmware whose BIOS
+# cannot turn KCS or USB off. The host can then send IPMI commands to its BMC without a login.
+#
 # name                 any text
 # vendor               whose tables and protocol the model has, as `vendor` in the site file
 # detect               properties of /redfish/v1 that make a BMC one of `vendor`; without it, all BMCs of `vendor`
@@ -23,7 +26,8 @@
 #                      manager_resource (a path below the manager) and ethernet_interface (an id)
 #   name               an attribute, or the path of a property
 #   locked, unlocked   its two values
-#   optional           true: a machine without it can be locked
+#   optional           true: a machine without it can be locked; the vendor's part needs no values then
+#   closes             ipmi or host_interface: `sitectl bmc check` no longer lists that way to the BMC as open
 #   remove             true: the model lacks this part of its vendor's
 # leak_sensors         paths of sensors whose bad health means a leak, such as `Chassis/1/Sensors/Wet*`
 # gpus                 paths of GPUs that are not among a system's `Processors`, such as `Chassis/1/PCIeDevices/GPU*`

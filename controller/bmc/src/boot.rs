@@ -64,14 +64,29 @@ async fn options(machine: &Machine<'_>, system: &Resource) -> Result<Vec<BootOpt
     Ok(options)
 }
 
-/// MACs in the device paths of the boot options, in lower case, each once.
-pub(crate) async fn macs(machine: &Machine<'_>, system: &Resource) -> Result<Vec<String>, BmcError> {
-    let mac = |option: &BootOption| {
+/// A boot option whose device path names a network port.
+pub(crate) struct NetworkOption {
+    /// In lower case.
+    pub(crate) mac: String,
+    pub(crate) is_http: bool,
+    /// A server's only USB port with a MAC address is its link to the BMC.
+    pub(crate) is_usb: bool,
+}
+
+pub(crate) async fn network_options(machine: &Machine<'_>, system: &Resource) -> Result<Vec<NetworkOption>, BmcError> {
+    let of_network = |option: &BootOption| {
         let (_, digits) = option.path.split_once("MAC(")?;
         let bytes: Option<Vec<&str>> = (0..6).map(|byte| digits.get(2 * byte..2 * byte + 2)).collect();
-        Some(bytes?.join(":").to_ascii_lowercase())
+        let mac = bytes?.join(":").to_ascii_lowercase();
+        let is_usb = option.path.to_ascii_uppercase().contains("/USB(");
+        Some(NetworkOption { is_http: boots_over(machine.class, option, &mac), is_usb, mac })
     };
-    let macs: BTreeSet<String> = options(machine, system).await?.iter().filter_map(mac).collect();
+    Ok(options(machine, system).await?.iter().filter_map(of_network).collect())
+}
+
+/// MACs in the device paths of the boot options, in lower case, each once.
+pub(crate) async fn macs(machine: &Machine<'_>, system: &Resource) -> Result<Vec<String>, BmcError> {
+    let macs: BTreeSet<String> = network_options(machine, system).await?.into_iter().map(|option| option.mac).collect();
     Ok(macs.into_iter().collect())
 }
 

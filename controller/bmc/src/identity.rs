@@ -17,8 +17,9 @@ use crate::{
 
 pub use dpu::{DpuIdentity, DpuMode};
 pub use host::HostIdentity;
+pub(crate) use host::links_to_bmc;
 pub use nameplate::Nameplate;
-pub(crate) use values::{PLACEHOLDERS, serial};
+pub(crate) use values::{PLACEHOLDERS, bmc_macs, serial};
 
 /// What a BMC reports without a login.
 #[derive(Debug, Clone, PartialEq, Eq)]

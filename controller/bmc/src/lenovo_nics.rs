@@ -2,6 +2,7 @@
 //! [`crate::boot`].
 
 use serde_json::{Map, Value, json};
+use types::MacAddress;
 
 use crate::{BmcError, bios_resource, machine::Machine, transport::Resource};
 
@@ -29,6 +30,19 @@ impl NicOrder {
             Self::Resource(order) => order.body["BootOrderNext"][0].as_str(),
             Self::Attributes(bios) => bios.body["Attributes"][format!("{PRIORITY}1")].as_str(),
         }
+    }
+
+    /// The MAC addresses with which its entries end, in lower case.
+    pub(crate) fn macs(&self) -> Vec<String> {
+        let entries: Vec<&Value> = match self {
+            Self::Resource(order) => order.body["BootOrderSupported"].as_array().into_iter().flatten().collect(),
+            Self::Attributes(bios) => {
+                let all = bios.body["Attributes"].as_object().into_iter().flatten();
+                all.filter(|(name, _)| name.starts_with(PRIORITY)).map(|(_, entry)| entry).collect()
+            }
+        };
+        let mac = |entry: &Value| entry.as_str()?.rsplit(' ').next()?.parse::<MacAddress>().ok();
+        entries.into_iter().filter_map(mac).map(|mac| mac.to_string()).collect()
     }
 
     /// Path and body of the change that puts the wanted entry first; `None` if there is no such entry.

@@ -60,19 +60,53 @@ async fn keeps_host_interface(machine: &Machine<'_>) -> Result<bool, BmcError> {
     Ok(machine.system().await?.body["Model"] == "ARS-121L-DNR")
 }
 
-/// Fails if the machine does not show a part without which it is not locked.
-async fn check_complete(machine: &Machine<'_>, parts: &[Part<'_>], found: &[Found<'_>]) -> Result<(), BmcError> {
+/// Returns the parts that the machine does not show, and without which it is not locked.
+async fn missing<'a>(
+    machine: &Machine<'_>,
+    parts: &[Part<'a>],
+    found: &[Found<'_>],
+) -> Result<Vec<Part<'a>>, BmcError> {
+    let mut missing = Vec::new();
     for part in parts.iter().filter(|part| part.is_needed) {
         let is_there = found.iter().any(|found| found.part.is_like(part));
         if !(is_there || part.place == Place::HostInterfaces && keeps_host_interface(machine).await?) {
-            return Err(machine.call.unexpected(format!(
-                "it does not show `{}`, without which it is not locked: update its firmware, or go without a lockdown: \
-                 `sitectl host update HOST --never-lock`",
-                part.name.trim_start_matches('/')
-            )));
+            missing.push(*part);
         }
     }
-    Ok(())
+    Ok(missing)
+}
+
+/// Says of each missing part what it leaves open. Of parts that stand in for each other, it names the first.
+pub(crate) fn absences(missing: &[Part<'_>]) -> Vec<String> {
+    let mut parts = missing.to_vec();
+    parts.dedup_by(|one, other| one.is_like(other));
+    parts.iter().map(Part::absence).collect()
+}
+
+/// Fails if any part is missing.
+async fn check_complete(machine: &Machine<'_>, parts: &[Part<'_>], found: &[Found<'_>]) -> Result<(), BmcError> {
+    let missing = missing(machine, parts, found).await?;
+    if missing.is_empty() {
+        return Ok(());
+    }
+    Err(machine.call.unexpected(format!(
+        "it {}: `sitectl bmc check` prints an entry for the vendor tables that keeps the rest of the lockdown",
+        absences(&missing).join(", and it ")
+    )))
+}
+
+/// The parts of a machine's lockdown, by whether it shows them.
+pub(crate) struct Coverage<'a> {
+    pub(crate) shown: Vec<Part<'a>>,
+    /// Without these, it cannot be locked.
+    pub(crate) missing: Vec<Part<'a>>,
+}
+
+pub(crate) async fn coverage<'a>(machine: &Machine<'a>) -> Result<Coverage<'a>, BmcError> {
+    let parts = tables::of(machine).await?.lockdown;
+    let found = find(machine, &parts).await?;
+    let missing = missing(machine, &parts, &found).await?;
+    Ok(Coverage { shown: found.iter().map(|found| found.part).collect(), missing })
 }
 
 /// Before iLO 6 v1.40, KCS cannot be switched even where it is shown.
@@ -197,7 +231,13 @@ pub(crate) async fn set(machine: &Machine<'_>, on: bool) -> Result<(), BmcError>
 async fn write_all(machine: &Machine<'_>, found: &[Found<'_>], on: bool) -> Result<(), BmcError> {
     for single in found {
         if !matches!(single.part.place, Place::Bios | Place::ConfigBmc) && !single.is(on) {
-            single.write(machine, on).await?;
+            let written = single.write(machine, on).await;
+            match written {
+                Ok(()) if on && single.part.is_confirmed => confirm(machine, single.part).await?,
+                // Nothing that the controller does needs such a part open.
+                Err(BmcError::Refused { status: 400, .. }) if !on && single.part.is_confirmed => {}
+                written => written?,
+            }
         }
     }
     let is_config_right = found.iter().all(|found| found.part.place != Place::ConfigBmc || found.is(on));
@@ -209,6 +249,14 @@ async fn write_all(machine: &Machine<'_>, found: &[Found<'_>], on: bool) -> Resu
         machine.patch(path, &json!({ "Attributes": values })).await?;
     }
     Ok(())
+}
+
+/// Fails unless the part is locked now.
+async fn confirm(machine: &Machine<'_>, part: Part<'_>) -> Result<(), BmcError> {
+    match find(machine, &[part]).await?.iter().find(|found| !found.is(true)) {
+        Some(open) => Err(machine.call.unexpected(format!("the lockdown does not hold: {}", open.difference()))),
+        None => Ok(()),
+    }
 }
 
 /// Path and values of the parts at a place that takes them in one request; `None` if it has none.
@@ -282,7 +330,7 @@ where
 
 impl Found<'_> {
     fn name(&self) -> &str {
-        self.part.name.trim_start_matches('/')
+        self.part.short_name()
     }
 
     /// How it differs from its locked value.

@@ -5,9 +5,13 @@
 //! report     what was found
 //! survey     reads what the machine is and has
 //! rehearsal  runs the controller's setup on a client that sends no change
+//! boot_port  rehearses the boot order, and judges the boot port
+//! openings   names what a lockdown leaves open
 //! ```
 
+mod boot_port;
 mod first_key;
+mod openings;
 mod rehearsal;
 mod report;
 mod survey;

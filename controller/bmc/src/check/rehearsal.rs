@@ -2,13 +2,14 @@
 
 use serde_json::Map;
 
-use super::report::CheckReport;
+use super::{boot_port, openings, report::CheckReport};
 use crate::{
-    Access, BmcError, Class, Lockdown, bios, bios_registry, bios_resource, boot, lockdown,
+    Access, BmcError, Class, Lockdown, bios, bios_registry, bios_resource,
+    lockdown::{self, Coverage},
     machine::Machine,
     manager, password,
     setup::{self, Bios},
-    tables,
+    tables, vendors,
     wire::{Change, DryRun},
 };
 
@@ -19,6 +20,10 @@ struct Rehearsal<'a> {
     machine: &'a Machine<'a>,
     dry_run: &'a DryRun,
     report: &'a mut CheckReport,
+    /// The BIOS shows its attributes, but none of the tables'. The controller would wait for those for good.
+    has_unknown_bios: bool,
+    /// The machine was locked when it was read.
+    was_locked: bool,
 }
 
 /// The requests of `machine` have to go through `dry_run`.
@@ -29,7 +34,8 @@ pub(super) async fn run(machine: &Machine<'_>, dry_run: &DryRun, access: &Access
         report.optional("BIOS", machine.bios().await);
         return;
     }
-    let mut rehearsal = Rehearsal { machine, dry_run, report };
+    let has_unknown_bios = has_unknown_bios(machine).await == Ok(true);
+    let mut rehearsal = Rehearsal { machine, dry_run, report, has_unknown_bios, was_locked: false };
     if machine.class == Class::BlueField {
         rehearsal.dpu().await;
     } else {
@@ -42,6 +48,15 @@ async fn is_secure_boot_on(machine: &Machine<'_>) -> Result<bool, BmcError> {
     resource.body["SecureBootEnable"].as_bool().ok_or_else(|| machine.call.unsupported("`SecureBootEnable`"))
 }
 
+async fn has_unknown_bios(machine: &Machine<'_>) -> Result<bool, BmcError> {
+    let Some(bios) = machine.bios().await? else { return Ok(false) };
+    let attributes = bios_resource::attributes(machine, &bios)?;
+    if attributes.is_empty() || setup::sees_any(&tables::of(machine).await?.bios, attributes) {
+        return Ok(false);
+    }
+    Ok(!manager::read_system(machine).await?.booting)
+}
+
 impl Rehearsal<'_> {
     async fn dpu(&mut self) {
         self.bios().await;
@@ -52,10 +67,8 @@ impl Rehearsal<'_> {
 
     async fn host(&mut self, access: &Access) {
         let machine = self.machine;
-        let found = lockdown::read(machine).await;
-        let found = self.report.require("lockdown", found);
-        self.report.has_lockdown = found.map(|state| state != Lockdown::Unsupported);
-        if matches!(found, Some(Lockdown::Enabled | Lockdown::Partial)) {
+        let can_be_locked = Box::pin(self.read_lockdown(access.never_lock)).await;
+        if self.was_locked {
             self.report.setup.unlock = self.changes_of("unlock", lockdown::set(machine, false).await);
         }
         self.report.setup.ipmi = self.changes_of("IPMI", manager::enable_ipmi(machine).await);
@@ -63,17 +76,53 @@ impl Rehearsal<'_> {
         if self.report.secure_boot == Some(true) && !self.writes(|name| name.starts_with("SecureBoot")) {
             self.report.note_missing("Secure Boot", "it is on, so the discovery image cannot boot: turn it off");
         }
-        self.boot_order().await;
+        let changes_bios = self.report.setup.bios.as_ref().is_none_or(|changes| !changes.is_empty());
+        Box::pin(boot_port::rehearse(machine, self.dry_run, changes_bios && !self.has_unknown_bios, self.report)).await;
         self.uefi_password().await;
-        if self.report.has_lockdown == Some(true) && !access.never_lock {
+        if can_be_locked && !access.never_lock {
             self.report.setup.lockdown = self.changes_of("lockdown", lockdown::set(machine, true).await);
         }
+    }
+
+    /// Notes the state of the lockdown, the parts that the machine lacks, and what would stay open. Returns true if the
+    /// machine has a lockdown, and all parts of it.
+    async fn read_lockdown(&mut self, never_lock: bool) -> bool {
+        const TOPIC: &str = "lockdown";
+        let machine = self.machine;
+        let coverage = lockdown::coverage(machine).await;
+        let Some(Coverage { shown, missing }) = self.require(TOPIC, coverage) else { return false };
+        let locked = if never_lock { &[] } else { shown.as_slice() };
+        self.report.stays_open = self.report.optional(TOPIC, openings::left_by(machine, locked).await);
+
+        let state = lockdown::read(machine).await;
+        self.was_locked = matches!(state, Ok(Lockdown::Enabled | Lockdown::Partial));
+        if missing.is_empty() || never_lock {
+            self.report.has_lockdown = self.require(TOPIC, state).map(|state| state != Lockdown::Unsupported);
+            return missing.is_empty() && self.report.has_lockdown == Some(true);
+        }
+        self.report.has_lockdown = Some(true);
+        for absence in lockdown::absences(&missing) {
+            self.report.note_missing(TOPIC, &format!("the BMC {absence}"));
+        }
+        let system = machine.system().await.map(|system| system.body).unwrap_or_default();
+        let model = system["Model"].as_str().unwrap_or_default().trim();
+        self.report.lockdown_entry = Some(vendors::entry_without(machine.class, model, &missing));
+        false
+    }
+
+    /// Returns the value of a step that the controller needs. A step that waits for an unknown BIOS is not blamed.
+    fn require<T>(&mut self, topic: &str, result: Result<T, BmcError>) -> Option<T> {
+        if self.has_unknown_bios && matches!(result, Err(BmcError::NotReady { .. })) {
+            self.report.note_not_checked(topic, "it depends on a BIOS that the vendor tables do not know");
+            return None;
+        }
+        self.report.require(topic, result)
     }
 
     /// Returns what the step with this result has written, unless it has failed.
     fn changes_of<T>(&mut self, topic: &str, result: Result<T, BmcError>) -> Option<Vec<Change>> {
         let changes = self.dry_run.take_changes();
-        self.report.require(topic, result)?;
+        self.require(topic, result)?;
         Some(changes)
     }
 
@@ -83,6 +132,11 @@ impl Rehearsal<'_> {
     }
 
     async fn bios(&mut self) {
+        if self.has_unknown_bios {
+            let why = "it is not one that the vendor tables know, as it has none of their settings: describe the model";
+            self.report.note_missing("BIOS", why);
+            return;
+        }
         let compared = self.compare_bios_with_tables().await;
         if self.report.require("BIOS", compared).is_some() {
             let result = Box::pin(bios::set_up(self.machine, self.report.boot_mac.as_deref())).await;
@@ -105,32 +159,18 @@ impl Rehearsal<'_> {
         let bios = Bios { class: machine.class, active, pending: &Map::new(), registry: &registry };
         let changes = setup::changes(&bios, &table, None);
         for wrong in setup::differences(machine.class, &table, active, None) {
-            if changes.doubtful.contains_key(&wrong.attribute) {
+            let is_doubtful = changes.doubtful.contains_key(&wrong.attribute);
+            if is_doubtful && self.was_locked {
+                let why =
+                    format!("{wrong}, which the locked BMC calls read-only: the controller unlocks it, and tries");
+                self.report.note_not_checked("BIOS", &why);
+            } else if is_doubtful {
                 self.report.note_missing("BIOS", &format!("{wrong}, and the BIOS's registry forbids the change"));
             } else if !changes.allowed.contains_key(&wrong.attribute) {
                 self.report.note_missing("BIOS", &format!("{wrong}, which a setup does not change: set it yourself"));
             }
         }
         Ok(())
-    }
-
-    async fn boot_order(&mut self) {
-        const TOPIC: &str = "boot order";
-        let machine = self.machine;
-        let listed = manager::nic_macs(machine).await.unwrap_or_default();
-        let hint = if listed.is_empty() { String::new() } else { format!("; the BMC lists {}", listed.join(", ")) };
-        let Some(mac) = self.report.boot_mac.clone() else {
-            self.report.note_not_checked(TOPIC, &format!("the boot port is not known: give it with --mac{hint}"));
-            return;
-        };
-        let result = Box::pin(boot::put_first(machine, Some(&mac))).await;
-        let changes_bios = self.report.setup.bios.as_ref().is_none_or(|changes| !changes.is_empty());
-        if changes_bios && result == Err(boot::no_option(machine, &mac)) {
-            let why = format!("{mac} has no HTTP boot option yet, which may come with the BIOS's new settings{hint}");
-            self.report.note_not_checked(TOPIC, &why);
-            return;
-        }
-        self.report.setup.boot_order = self.changes_of(TOPIC, result);
     }
 
     async fn uefi_password(&mut self) {

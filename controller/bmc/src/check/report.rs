@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::Serialize;
 
-use crate::{BmcError, Class, sensors::Fault, wire::Change};
+use crate::{BmcError, Class, PowerState, sensors::Fault, wire::Change};
 
 /// What the controller would do with a machine, and what stands in its way.
 #[derive(Debug, Clone, Default, Serialize)]
@@ -16,6 +16,8 @@ pub struct CheckReport {
     pub missing: Vec<String>,
     /// What the check could not find out.
     pub not_checked: Vec<String>,
+    /// The host is off, and its BMC has withheld something that the verdict needs. One line of `missing` says so.
+    pub needs_power_on: bool,
     /// The vendor, as a site file names it.
     pub vendor: String,
     /// The model, as a catalogue of firmware names it.
@@ -38,6 +40,10 @@ pub struct CheckReport {
     pub takes_uefi_password: Option<bool>,
     /// Whether the vendor tables have a lockdown for the machine.
     pub has_lockdown: Option<bool>,
+    /// The ways from a host to its BMC, and the other parts of its vendor's lockdown, that would stay open.
+    pub stays_open: Option<Vec<String>>,
+    /// A file of vendor tables that keeps the lockdown without the parts that the machine lacks.
+    pub lockdown_entry: Option<String>,
     /// What a setup would change.
     pub setup: SetupPlan,
     /// The firmware, if it could be read.
@@ -104,6 +110,8 @@ pub struct FirmwareSummary {
 pub struct SensorSummary {
     /// The number of parts of each kind.
     pub parts: BTreeMap<String, usize>,
+    /// So many of the processors are GPUs.
+    pub gpus: usize,
     /// What is wrong, the gravest first.
     pub faults: Vec<Fault>,
 }
@@ -121,8 +129,20 @@ impl CheckReport {
         self.not_checked.push(self.line(topic, why));
     }
 
-    /// Returns the value of a step that the controller needs. Its error is noted as missing.
+    /// Returns the value of a step that the controller needs. Its error is noted as missing, unless it may be due
+    /// to a host that is off.
     pub(super) fn require<T>(&mut self, topic: &str, result: Result<T, BmcError>) -> Option<T> {
+        let is_off = self.power.as_deref() == Some(PowerState::Off.as_str());
+        if is_off && matches!(result, Err(BmcError::Refused { status: 500.., .. } | BmcError::NotReady { .. })) {
+            if !self.needs_power_on {
+                self.note_missing(
+                    "power",
+                    "the BMC does not show all while the host is off: turn the host on, and check again",
+                );
+            }
+            self.needs_power_on = true;
+            return self.optional(topic, result);
+        }
         result.inspect_err(|error| self.note_missing(topic, &error.to_string())).ok()
     }
 

@@ -16,6 +16,7 @@ const SENSORS_TIME_LIMIT: Duration = Duration::from_secs(10 * 60);
 const COMPONENTS: [&str; 4] = ["bmc", "uefi", "cec", "nic"];
 
 pub(super) async fn read(redfish: &Redfish, access: &Access, machine: &Machine<'_>, report: &mut CheckReport) {
+    report.power = report.require("power", power(machine).await);
     if let Some(model) = report.require("model", firmware::model(machine).await) {
         report.model = model.name;
     }
@@ -26,7 +27,6 @@ pub(super) async fn read(redfish: &Redfish, access: &Access, machine: &Machine<'
         }
     }
     report.has_factory_login = machine.class.factory_login() == Some((&access.username, &access.password));
-    report.power = report.require("power", power(machine).await);
     match report.require("identity", redfish.identify(access).await) {
         Some(Identity::Host(host)) => note_host(host, report),
         Some(Identity::Dpu(dpu)) => note_dpu(dpu, report),
@@ -34,8 +34,11 @@ pub(super) async fn read(redfish: &Redfish, access: &Access, machine: &Machine<'
     }
     report.firmware = report.optional("firmware", installed_firmware(machine).await);
     let pace = Pace::new(SENSORS_TIME_LIMIT, || false);
-    if let Some(reading) = report.require("sensors", redfish.full(access, &pace).await) {
+    if let Some(reading) = report.optional("sensors", redfish.full(access, &pace).await) {
         note_sensors(&reading, report);
+        if machine.class != Class::BlueField {
+            note_unseen_parts(&reading, report);
+        }
     }
 }
 
@@ -116,6 +119,7 @@ fn note_sensors(reading: &Reading, report: &mut CheckReport) {
     let mut summary = SensorSummary { faults: sensors::faults(&reading.parts), ..SensorSummary::default() };
     for part in reading.parts.iter().filter(|part| !part.is_absent()) {
         *summary.parts.entry(part.kind.name().to_owned()).or_default() += 1;
+        summary.gpus += usize::from(part.is_gpu);
     }
     for fault in &summary.faults {
         match fault.class {
@@ -128,7 +132,10 @@ fn note_sensors(reading: &Reading, report: &mut CheckReport) {
         }
     }
     for why in &reading.unread {
-        report.note_missing("sensors", why);
+        report.note_not_checked("sensors", why);
+    }
+    if !reading.unread.is_empty() {
+        report.note_not_checked("sensors", "while that lasts, the host can be rented, and has the alert SensorsUnread");
     }
     if !reading.parts.iter().any(|part| part.kind == PartKind::Sensor) {
         report.note_not_checked("sensors", "the BMC lists no temperatures, fans or voltages");
@@ -141,4 +148,19 @@ fn note_sensors(reading: &Reading, report: &mut CheckReport) {
         report.note_not_checked("sensors", "a system is off, so the BMC may not list all parts and DPUs");
     }
     report.sensors = Some(summary);
+}
+
+/// Only the operator knows whether the model has these parts.
+fn note_unseen_parts(reading: &Reading, report: &mut CheckReport) {
+    let present = || reading.parts.iter().filter(|part| !part.is_absent());
+    if !present().any(|part| part.kind == PartKind::LeakDetector) {
+        let why = "no leak detector was found: if the host has one, name it in `leak_sensors` of a vendor table";
+        report.note_not_checked("sensors", why);
+    }
+    if !present().any(|part| part.is_gpu) {
+        report.note_not_checked(
+            "sensors",
+            "no GPU was found: if the host has any, name them in `gpus` of a vendor table",
+        );
+    }
 }

@@ -6,7 +6,11 @@ use serde_json::Value;
 use types::MacAddress;
 
 use super::values::{all, bmc_macs, linked, mac_of_port, serial};
-use crate::{BmcError, Class, machine::Machine, transport::Resource};
+use crate::{
+    BmcError, Class,
+    machine::Machine,
+    transport::{Resource, id_of},
+};
 
 /// Beginnings of the part numbers of BlueField-3 DPUs, Lenovo's, SuperNICs and BlueField-2.
 const BLUEFIELDS: [&str; 5] = ["900-9D3B6", "SN37B36732", "900-9D3B4", "900-9D3D4", "MBF2"];
@@ -27,7 +31,7 @@ pub struct HostIdentity {
     pub hides_dpu_serials: bool,
     /// Its network ports that have a UEFI device path.
     pub ports: Vec<(MacAddress, String)>,
-    /// All its network ports in the BMC's order, each with whether it has a link.
+    /// Its network ports in the BMC's order, each with whether it has a link. A link to the BMC is not among them.
     pub links: Vec<(MacAddress, bool)>,
 }
 
@@ -67,6 +71,20 @@ fn bluefields(devices: &[Resource]) -> BTreeMap<String, String> {
     named("Model").chain(named("PartNumber").filter(|(_, part)| !part.is_empty())).collect()
 }
 
+/// Whether a port of the host is its end of the USB link to the BMC. Not every BMC says so by the standard's link.
+fn leads_to_bmc(port: &Resource) -> bool {
+    let id = id_of(&port.path).to_ascii_lowercase();
+    !port.body["Links"]["HostInterface"].is_null()
+        || ["tomanager", "virtualethernetinterface", "usb"].iter().any(|word| id.contains(word))
+        || text(&port.body, "UefiDevicePath").contains("/USB(")
+}
+
+/// Returns the MAC addresses of the host's ports that lead to its BMC.
+pub(crate) async fn links_to_bmc(machine: &Machine<'_>) -> Result<Vec<MacAddress>, BmcError> {
+    let ports = linked(&machine.call, &machine.system().await?, "EthernetInterfaces").await?;
+    Ok(ports.iter().filter(|port| leads_to_bmc(port)).filter_map(mac_of_port).collect())
+}
+
 pub(super) async fn read(machine: &Machine<'_>) -> Result<HostIdentity, BmcError> {
     let (call, system) = (&machine.call, machine.system().await?);
     // Dell's service tag is the SKU; its `SerialNumber` is that of the board.
@@ -97,7 +115,9 @@ pub(super) async fn read(machine: &Machine<'_>) -> Result<HostIdentity, BmcError
     let (mut ports, mut links) = (Vec::new(), Vec::new());
     for port in linked(call, &system, "EthernetInterfaces").await? {
         ports.extend(mac_of_port(&port).zip(port.body["UefiDevicePath"].as_str().map(str::to_owned)));
-        links.extend(mac_of_port(&port).map(|mac| (mac, port.body["LinkStatus"] == "LinkUp")));
+        if !leads_to_bmc(&port) {
+            links.extend(mac_of_port(&port).map(|mac| (mac, port.body["LinkStatus"] == "LinkUp")));
+        }
     }
     Ok(HostIdentity {
         serials,

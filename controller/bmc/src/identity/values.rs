@@ -67,7 +67,7 @@ pub(super) async fn all(call: &Call<'_>, paths: Vec<String>) -> Result<Vec<Resou
 }
 
 /// The MAC addresses of the BMC itself, without those of its USB link to the host, which many BMCs share.
-pub(super) async fn bmc_macs(machine: &Machine<'_>) -> Result<Vec<MacAddress>, BmcError> {
+pub(crate) async fn bmc_macs(machine: &Machine<'_>) -> Result<Vec<MacAddress>, BmcError> {
     let manager = match machine.manager().await {
         Err(BmcError::Unexpected { .. } | BmcError::Refused { status: 404, .. }) => return Ok(Vec::new()),
         manager => manager?,

@@ -1,6 +1,6 @@
 //! AMI firmware, under any name but NVIDIA's.
 
-use super::tables::{Attribute, Part, Place, once, set};
+use super::tables::{Attribute, Opening, Part, Place, once, set};
 
 pub(super) const BIOS: &[Attribute<'_>] = &[
     once("TER001", "Enabled"),
@@ -25,7 +25,7 @@ pub(super) const BIOS: &[Attribute<'_>] = &[
 ];
 
 pub(super) const LOCKDOWN: &[Part<'_>] = &[
-    Part::new(Place::Bios, "KCSACP", "Deny All", "Allow All"),
-    Part::new(Place::Bios, "USB000", "Disabled", "Enabled"),
-    Part::new(Place::HostInterfaces, "/InterfaceEnabled", "false", "true"),
+    Part::new(Place::Bios, "KCSACP", "Deny All", "Allow All").closing(Opening::Ipmi),
+    Part::new(Place::Bios, "USB000", "Disabled", "Enabled").closing(Opening::Usb),
+    Part::new(Place::HostInterfaces, "/InterfaceEnabled", "false", "true").closing(Opening::Network),
 ];

@@ -1,6 +1,6 @@
 //! Dell iDRAC.
 
-use super::tables::{Attribute, Part, Place, once, set};
+use super::tables::{Attribute, Opening, Part, Place, once, set};
 
 pub(super) const BIOS: &[Attribute<'_>] = &[
     set("InBandManageabilityInterface", "Disabled", &["Disabled"]),
@@ -37,6 +37,8 @@ pub(crate) const MANAGER: &[(&str, &str)] = &[
 pub(crate) const MANAGER_HOLDS: &[&str] = &["WebServer.1.HostHeaderCheck", "IPMILan.1.Enable", "OS-BMC.1.AdminState"];
 
 pub(super) const LOCKDOWN: &[Part<'_>] = &[
-    Part::new(Place::DellAttributes, "Racadm.1.Enable", "Disabled", "Enabled"),
-    Part::new(Place::DellAttributes, "Lockdown.1.SystemLockdown", "Enabled", "Disabled").blocking(),
+    Part::new(Place::DellAttributes, "Racadm.1.Enable", "Disabled", "Enabled").closing(Opening::Racadm),
+    Part::new(Place::DellAttributes, "Lockdown.1.SystemLockdown", "Enabled", "Disabled")
+        .blocking()
+        .restricting(Opening::Ipmi),
 ];

@@ -23,7 +23,28 @@ pub struct VendorTablesError(String);
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct File {
-    models: Models,
+    #[serde(default, rename = "use")]
+    chosen: Vec<Chosen>,
+    models: Option<Models>,
+}
+
+/// A shipped model that applies only where a file names it.
+#[derive(Deserialize)]
+#[serde(try_from = "String")]
+struct Chosen(ModelTable);
+
+impl TryFrom<String> for Chosen {
+    type Error = String;
+
+    fn try_from(name: String) -> Result<Self, String> {
+        let mut shipped: Vec<ModelTable> =
+            yaml::from_str(include_str!("on_request.yaml")).map_err(|error| error.to_string())?;
+        if let Some(at) = shipped.iter().position(|model| model.entry().name == name) {
+            return Ok(Self(shipped.swap_remove(at)));
+        }
+        let names: Vec<&str> = shipped.iter().map(|model| model.entry().name.as_str()).collect();
+        Err(format!("no entry `{}` is shipped: `use` takes {}", types::excerpt(&name), names.join(", ")))
+    }
 }
 
 #[derive(Deserialize)]
@@ -59,7 +80,19 @@ impl VendorTables {
     }
 
     fn of(file: Result<File, yaml::Error>) -> Result<Self, VendorTablesError> {
-        file.map(|file| file.models.0).map_err(|error| VendorTablesError(error.to_string()))
+        let file = file.map_err(|error| VendorTablesError(error.to_string()))?;
+        let mut tables = Self(Vec::new());
+        for Chosen(model) in file.chosen {
+            tables.extend(Self(vec![Arc::new(model)]));
+        }
+        match file.models {
+            Some(Models(models)) => tables.extend(models),
+            None if tables.0.is_empty() => {
+                return Err(VendorTablesError("a file of vendor tables needs `models` or `use`".to_owned()));
+            }
+            None => {}
+        }
+        Ok(tables)
     }
 
     /// The models that every site has.

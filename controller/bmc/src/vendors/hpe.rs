@@ -1,6 +1,6 @@
 //! HPE iLO.
 
-use super::tables::{Attribute, Part, Place, once, set};
+use super::tables::{Attribute, Opening, Part, Place, once, set};
 
 pub(super) const BIOS: &[Attribute<'_>] = &[
     once("EmbeddedSerialPort", "Com2Irq3"),
@@ -21,8 +21,15 @@ pub(super) const BIOS: &[Attribute<'_>] = &[
 
 // BIOS parts take effect at the next boot.
 pub(super) const LOCKDOWN: &[Part<'_>] = &[
+    // The host's tools have a channel of their own to an iLO 5 or 6. It comes first, so that a host on which it fails does
+    // not look locked. In its higher security states, an iLO may refuse to turn it off.
+    Part::new(Place::Manager, "/Oem/Hpe/RequireHostAuthentication", "true", "false")
+        .confirmed_when_set()
+        .restricting(Opening::Chif),
     // Host and iLO talk over it without a login. Older iLOs cannot switch it.
-    Part::new(Place::OfManager("NetworkProtocol"), "/Oem/Hpe/KcsEnabled", "false", "true").only_set(),
-    Part::new(Place::Bios, "UsbBoot", "Disabled", "Enabled"),
-    Part::new(Place::Manager, "/Oem/Hpe/VirtualNICEnabled", "false", "true"),
+    Part::new(Place::OfManager("NetworkProtocol"), "/Oem/Hpe/KcsEnabled", "false", "true")
+        .only_set()
+        .closing(Opening::Ipmi),
+    Part::new(Place::Bios, "UsbBoot", "Disabled", "Enabled").closing(Opening::Usb),
+    Part::new(Place::Manager, "/Oem/Hpe/VirtualNICEnabled", "false", "true").closing(Opening::Network),
 ];

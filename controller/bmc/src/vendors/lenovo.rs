@@ -1,6 +1,6 @@
 //! Lenovo XCC, and AMI firmware under Lenovo's name.
 
-use super::tables::{Attribute, Part, Place, once, set};
+use super::tables::{Attribute, Opening, Part, Place, once, set};
 
 pub(super) const BIOS: &[Attribute<'_>] = &[
     set("DevicesandIOPorts_COMPort1", "Enabled", &["Enabled"]),
@@ -23,19 +23,21 @@ pub(super) const BIOS: &[Attribute<'_>] = &[
 ];
 
 pub(super) const LOCKDOWN: &[Part<'_>] = &[
-    Part::new(Place::Manager, "/Oem/Lenovo/KCSEnabled", "false", "true"),
+    Part::new(Place::Manager, "/Oem/Lenovo/KCSEnabled", "false", "true").closing(Opening::Ipmi),
     // Its name depends on the model.
-    Part::new(Place::System, "/Oem/Lenovo/FrontPanelUSB/FPMode", "Server", "Shared"),
+    Part::new(Place::System, "/Oem/Lenovo/FrontPanelUSB/FPMode", "Server", "Shared").closing(Opening::FrontPort),
     Part::new(Place::System, "/Oem/Lenovo/FrontPanelUSB/PortSwitchingTo", "Server", "Server").only_set(),
-    Part::new(Place::System, "/Oem/Lenovo/USBManagementPortAssignment/FPMode", "Server", "Shared"),
+    Part::new(Place::System, "/Oem/Lenovo/USBManagementPortAssignment/FPMode", "Server", "Shared")
+        .closing(Opening::FrontPort),
     Part::new(Place::System, "/Oem/Lenovo/USBManagementPortAssignment/PortSwitchingTo", "Server", "Server").only_set(),
-    Part::new(Place::Ethernet("ToHost"), "/InterfaceEnabled", "false", "true"),
-    Part::new(Place::OfManager("Oem/Lenovo/Security"), "/Configurator/FWRollback", "Disabled", "Enabled"),
+    Part::new(Place::Ethernet("ToHost"), "/InterfaceEnabled", "false", "true").closing(Opening::Network),
+    Part::new(Place::OfManager("Oem/Lenovo/Security"), "/Configurator/FWRollback", "Disabled", "Enabled")
+        .closing(Opening::Firmware),
 ];
 
 pub(super) const LOCKDOWN_AMI: &[Part<'_>] = &[
-    Part::new(Place::ConfigBmc, "/LockoutHostControl", "Enable", "Disable"),
-    Part::new(Place::ConfigBmc, "/LockoutBiosVariableWriteMode", "Enable", "Disable"),
-    Part::new(Place::ConfigBmc, "/LockdownBiosSettingsChange", "Enable", "Disable"),
-    Part::new(Place::ConfigBmc, "/LockdownBiosUpgradeDowngrade", "Enable", "Disable"),
+    Part::new(Place::ConfigBmc, "/LockoutHostControl", "Enable", "Disable").restricting(Opening::Ipmi),
+    Part::new(Place::ConfigBmc, "/LockoutBiosVariableWriteMode", "Enable", "Disable").closing(Opening::Settings),
+    Part::new(Place::ConfigBmc, "/LockdownBiosSettingsChange", "Enable", "Disable").closing(Opening::Settings),
+    Part::new(Place::ConfigBmc, "/LockdownBiosUpgradeDowngrade", "Enable", "Disable").closing(Opening::Firmware),
 ];

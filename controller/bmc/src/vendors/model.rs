@@ -8,7 +8,7 @@ use serde_json::Value;
 use super::{
     built_in,
     paths::PathPattern,
-    tables::{Attribute, Part, Place, Tables, Values},
+    tables::{Attribute, Opening, Part, Place, Tables, Values},
 };
 use crate::{Class, pattern::fits};
 
@@ -69,11 +69,11 @@ impl TryFrom<ModelEntry> for ModelTable {
             return Err(format!("`lockdown` has `{name}` twice"));
         }
         let parts = built_in::lockdown(entry.vendor);
-        for removed in entry.lockdown.iter().filter(|it| it.0.remove).map(LockdownPart::part) {
-            if !parts.iter().any(|part| removed.is(part)) {
+        for changed in entry.lockdown.iter().filter(|it| !it.0.has_values()).map(LockdownPart::part) {
+            if !parts.iter().any(|part| changed.is(part)) {
                 let names: Vec<&str> = parts.iter().map(|part| part.name).collect();
-                let (vendor, hint) = (entry.vendor.name(), types::did_you_mean(removed.name, &names));
-                return Err(format!("the lockdown of `{vendor}` has no part `{}` at that place{hint}", removed.name));
+                let (vendor, hint) = (entry.vendor.name(), types::did_you_mean(changed.name, &names));
+                return Err(format!("the lockdown of `{vendor}` has no part `{}` at that place{hint}", changed.name));
             }
         }
         Ok(Self(entry))
@@ -103,8 +103,14 @@ impl ModelEntry {
         for entry in &self.lockdown {
             let part = entry.part();
             match tables.lockdown.iter_mut().find(|known| known.is(&part)) {
-                Some(known) => *known = Part { blocks_changes: known.blocks_changes, ..part },
-                None => tables.lockdown.push(part),
+                Some(known) if !entry.0.has_values() => known.is_needed = false,
+                Some(known) if part.guards.is_some() => *known = Part { blocks_changes: known.blocks_changes, ..part },
+                Some(known) => {
+                    let Part { blocks_changes, guards, only_restricts, .. } = *known;
+                    *known = Part { blocks_changes, guards, only_restricts, ..part };
+                }
+                None if entry.0.has_values() => tables.lockdown.push(part),
+                None => {}
             }
             tables.lockdown.retain(|known| !(entry.0.remove && known.is(&part)));
         }
@@ -210,6 +216,22 @@ struct PartEntry {
     optional: bool,
     #[serde(default)]
     remove: bool,
+    closes: Option<Way>,
+}
+
+impl PartEntry {
+    /// Without them, it only removes a part of its vendor's, or makes that optional.
+    fn has_values(&self) -> bool {
+        !self.locked.is_empty() || !self.unlocked.is_empty()
+    }
+}
+
+/// A way from the host to its BMC, as files name it.
+#[derive(Debug, Clone, Copy, Deserialize)]
+#[serde(rename_all = "snake_case")]
+enum Way {
+    Ipmi,
+    HostInterface,
 }
 
 /// [`Place`], as files name it.
@@ -239,14 +261,19 @@ impl TryFrom<PartEntry> for LockdownPart {
         } else if !entry.resource.is_empty() {
             return Err("`resource` is only for `manager_resource` and `ethernet_interface`".to_owned());
         }
-        if !entry.remove {
+        if entry.remove {
+            if entry.optional || entry.has_values() {
+                return Err("`remove` excludes `locked`, `unlocked` and `optional`".to_owned());
+            }
+        } else if entry.has_values() || !entry.optional {
             require("locked", &entry.locked)?;
             require("unlocked", &entry.unlocked)?;
             if entry.locked == entry.unlocked {
                 return Err("`locked` and `unlocked` have to differ".to_owned());
             }
-        } else if entry.optional || !entry.locked.is_empty() || !entry.unlocked.is_empty() {
-            return Err("`remove` excludes `locked`, `unlocked` and `optional`".to_owned());
+        }
+        if entry.closes.is_some() && !entry.has_values() {
+            return Err("`closes` needs `locked` and `unlocked`".to_owned());
         }
         if !matches!(entry.at, Location::Bios | Location::Idrac) {
             entry.name = format!("/{}", entry.name.trim_start_matches('/'));
@@ -257,7 +284,7 @@ impl TryFrom<PartEntry> for LockdownPart {
 
 impl LockdownPart {
     fn part(&self) -> Part<'_> {
-        let PartEntry { at, resource, name, locked, unlocked, optional, .. } = &self.0;
+        let PartEntry { at, resource, name, locked, unlocked, optional, closes, .. } = &self.0;
         let place = match at {
             Location::Bios => Place::Bios,
             Location::Idrac => Place::DellAttributes,
@@ -268,7 +295,11 @@ impl LockdownPart {
             Location::EthernetInterface => Place::Ethernet(resource),
             Location::ConfigBmc => Place::ConfigBmc,
         };
-        Part { is_needed: !optional, ..Part::new(place, name, locked, unlocked) }
+        let guards = closes.map(|way| match way {
+            Way::Ipmi => Opening::Ipmi,
+            Way::HostInterface => Opening::Network,
+        });
+        Part { is_needed: !optional, guards, ..Part::new(place, name, locked, unlocked) }
     }
 }
 

@@ -1,6 +1,6 @@
 //! NVIDIA: DGX H100 on AMI's firmware, Grace machines and BlueField DPUs on OpenBMC.
 
-use super::tables::{Attribute, Part, Place, look, once, set};
+use super::tables::{Attribute, Opening, Part, Place, look, once, set};
 
 pub(super) const VIKING: &[Attribute<'_>] = &[
     set("AcpiSpcrBaudRate", "115200", &["115200"]),
@@ -42,6 +42,6 @@ pub(super) const BLUEFIELD: &[Attribute<'_>] = &[
 ];
 
 pub(super) const LOCKDOWN_VIKING: &[Part<'_>] = &[
-    Part::new(Place::Bios, "KcsInterfaceDisable", "Deny All", "Allow All"),
+    Part::new(Place::Bios, "KcsInterfaceDisable", "Deny All", "Allow All").closing(Opening::Ipmi),
     Part::new(Place::Bios, "RedfishEnable", "Disabled", "Enabled").if_there(),
 ];

@@ -1,6 +1,6 @@
 //! Supermicro. Names of BIOS attributes carry a suffix, and differ in some characters from release to release.
 
-use super::tables::{Attribute, Part, Place, once, set};
+use super::tables::{Attribute, Opening, Part, Place, once, set};
 
 pub(super) const BIOS: &[Attribute<'_>] = &[
     set("QuietBoot*", "false", &["false"]),
@@ -24,7 +24,11 @@ pub(super) const BIOS: &[Attribute<'_>] = &[
 ];
 
 pub(super) const LOCKDOWN: &[Part<'_>] = &[
-    Part::new(Place::HostInterfaces, "/InterfaceEnabled", "false", "true"),
-    Part::new(Place::OfManager("Oem/Supermicro/KCSInterface"), "/Privilege", "Callback", "Administrator").if_there(),
-    Part::new(Place::OfManager("Oem/Supermicro/SysLockdown"), "/SysLockdownEnabled", "true", "false").blocking(),
+    Part::new(Place::HostInterfaces, "/InterfaceEnabled", "false", "true").closing(Opening::Network),
+    Part::new(Place::OfManager("Oem/Supermicro/KCSInterface"), "/Privilege", "Callback", "Administrator")
+        .if_there()
+        .restricting(Opening::Ipmi),
+    Part::new(Place::OfManager("Oem/Supermicro/SysLockdown"), "/SysLockdownEnabled", "true", "false")
+        .blocking()
+        .closing(Opening::Settings),
 ];

@@ -86,6 +86,35 @@ pub(crate) enum Place<'a> {
     ConfigBmc,
 }
 
+/// What a part of a lockdown keeps a tenant's system from.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Opening {
+    Ipmi,
+    Network,
+    Chif,
+    Racadm,
+    FrontPort,
+    Usb,
+    Settings,
+    Firmware,
+}
+
+impl Opening {
+    /// Says what holds without that part.
+    pub(crate) fn consequence(self) -> &'static str {
+        match self {
+            Self::Ipmi => "the host can send IPMI commands to its BMC without a login (KCS or SSIF)",
+            Self::Network => "the BMC's host interface, a network link to the host, is not turned off",
+            Self::Chif => "the host's tools can configure the iLO and its accounts without a login (CHIF)",
+            Self::Racadm => "the host can configure the iDRAC with racadm",
+            Self::FrontPort => "the USB port at the front can lead to the BMC",
+            Self::Usb => "the host can boot from USB devices",
+            Self::Settings => "the host can change its BIOS settings",
+            Self::Firmware => "the host can install older firmware",
+        }
+    }
+}
+
 /// One part of a lockdown.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Part<'a> {
@@ -99,11 +128,41 @@ pub(crate) struct Part<'a> {
     pub(crate) is_needed: bool,
     /// Whether the BMC refuses other changes while it is locked.
     pub(crate) blocks_changes: bool,
+    /// Whether it is read back when it is locked, and may refuse to be unlocked.
+    pub(crate) is_confirmed: bool,
+    /// `None` if its purpose is not known.
+    pub(crate) guards: Option<Opening>,
+    /// Whether it leaves that opening there, and only limits what passes.
+    pub(crate) only_restricts: bool,
 }
 
 impl<'a> Part<'a> {
     pub(crate) const fn new(place: Place<'a>, name: &'a str, locked: &'a str, unlocked: &'a str) -> Self {
-        Self { place, name, locked, unlocked, is_read: true, is_needed: true, blocks_changes: false }
+        Self {
+            place,
+            name,
+            locked,
+            unlocked,
+            is_read: true,
+            is_needed: true,
+            blocks_changes: false,
+            is_confirmed: false,
+            guards: None,
+            only_restricts: false,
+        }
+    }
+
+    pub(crate) const fn closing(self, opening: Opening) -> Self {
+        Self { guards: Some(opening), ..self }
+    }
+
+    pub(crate) const fn restricting(self, opening: Opening) -> Self {
+        Self { only_restricts: true, ..self.closing(opening) }
+    }
+
+    /// Earlier releases have locked hosts without it, and those still count as locked. So it is read only when it is set.
+    pub(crate) const fn confirmed_when_set(self) -> Self {
+        Self { is_confirmed: true, ..self.only_set() }
     }
 
     /// Set with the others, but not read: the BMC may show its former value for a while.
@@ -119,6 +178,17 @@ impl<'a> Part<'a> {
     /// It blocks all other changes at once, so it is locked last and unlocked first.
     pub(crate) const fn blocking(self) -> Self {
         Self { blocks_changes: true, ..self }
+    }
+
+    /// Returns its name as messages have it.
+    pub(crate) fn short_name(&self) -> &'a str {
+        self.name.trim_start_matches('/')
+    }
+
+    /// Says that a BMC lacks it, and what that leaves open.
+    pub(crate) fn absence(&self) -> String {
+        let consequence = self.guards.map_or("the host is not fully locked", Opening::consequence);
+        format!("does not show `{}`, without which {consequence}", self.short_name())
     }
 
     /// Whether both have the same place and name.

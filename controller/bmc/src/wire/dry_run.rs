@@ -130,6 +130,14 @@ impl DryRun {
         state.answers.insert(key, answer);
     }
 
+    /// Returns true if any answer so far contains one of these texts, which are in lower case.
+    pub(crate) fn has_seen_any(&self, texts: &[String]) -> bool {
+        self.state().answers.values().any(|answer| {
+            let answer = answer.to_string().to_ascii_lowercase();
+            texts.iter().any(|text| answer.contains(text))
+        })
+    }
+
     /// Returns the changes since the last call.
     pub(crate) fn take_changes(&self) -> Vec<Change> {
         std::mem::take(&mut self.state().changes)

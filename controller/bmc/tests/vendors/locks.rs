@@ -136,3 +136,24 @@ async fn the_open_parts_of_a_lockdown_are_named() {
     let open = redfish.open_lockdown_parts(&access).await.unwrap();
     assert_eq!(open.iter().map(ToString::to_string).collect::<Vec<_>>(), ["UsbBoot is Enabled, not Disabled"]);
 }
+
+#[tokio::test]
+async fn an_ilo_wants_a_login_from_its_host_with_the_next_lockdown() {
+    const PROPERTY: &str = "/Oem/Hpe/RequireHostAuthentication";
+    let (bmc, access) = vendor("hpe").await;
+    let redfish = client();
+    redfish.set_lockdown(&access, true).await.unwrap();
+    restart(&redfish, &access).await;
+    // So an earlier release has left it.
+    bmc.set_property(MANAGER, PROPERTY, false);
+    assert_eq!(redfish.settings(&access, MAC).await.unwrap().lockdown, Some(Lockdown::Enabled));
+    redfish.set_lockdown(&access, true).await.unwrap();
+    assert_eq!(bmc.property(MANAGER, PROPERTY), Some(json!(true)));
+
+    bmc.set_faults(|faults| faults.read_only = vec!["RequireHostAuthentication".into()]);
+    redfish.set_lockdown(&access, false).await.unwrap();
+    assert_eq!(bmc.property(MANAGER, "/Oem/Hpe/VirtualNICEnabled"), Some(json!(true)));
+    bmc.set_property(MANAGER, PROPERTY, false);
+    redfish.set_lockdown(&access, true).await.unwrap_err();
+    assert_eq!(redfish.settings(&access, MAC).await.unwrap().lockdown, Some(Lockdown::Partial));
+}

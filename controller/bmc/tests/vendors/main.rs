@@ -12,6 +12,7 @@ mod monitors;
 mod protocol;
 mod site_tables;
 mod uefi_passwords;
+mod verdicts;
 
 use std::{collections::BTreeMap, time::Duration};
 

@@ -119,6 +119,8 @@ fn an_invalid_model_is_refused_with_its_cause() {
         ("lockdown: [{ at: bios, name: A, locked: B, unlocked: B }]", "have to differ"),
         ("lockdown: [{ at: bios, name: KCSAPC, remove: true }]", "no part `KCSAPC`"),
         ("lockdown: [{ at: manager_resource, name: A, locked: B, unlocked: C }]", "`resource` needs a value"),
+        ("lockdown: [{ at: bios, name: KCSAPC, optional: true }]", "no part `KCSAPC`"),
+        ("lockdown: [{ at: bios, name: KCSACP, optional: true, closes: ipmi }]", "`closes` needs"),
         ("leak_sensors: [LiquidLeak]", "`LiquidLeak` is no path of a resource"),
         ("gpus: ['https://bmc/redfish/v1/Chassis/1']", "is no path of a resource"),
         ("gpus: [Chassis/../GPU]", "is no path of a resource"),

@@ -257,7 +257,9 @@ fn patch(vendor: &Vendor, path: &str, body: &Value) -> Response {
         vendor.with(|state| state.refused.push(format!("PATCH {path}: {message}")));
         return refusal(StatusCode::BAD_REQUEST, "PropertyUnknown", &message);
     }
-    let is_sent = |name: &&String| body["Attributes"].get(name.as_str()).is_some();
+    // That an iLO refuses a property of its own in the same words as an attribute is a guess.
+    let is_sent =
+        |name: &&String| [&body["Attributes"], &body["Oem"]["Hpe"]].iter().any(|sent| sent.get(name).is_some());
     if let Some(name) = vendor.with(|state| state.faults.read_only.iter().find(is_sent).cloned()) {
         let message = format!("The property {name} is a read only property and cannot be assigned a value.");
         vendor.with(|state| state.refused.push(format!("PATCH {path}: {message}")));

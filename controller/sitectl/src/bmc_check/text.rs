@@ -18,7 +18,9 @@ pub(super) fn of(report: &CheckReport, never_lock: bool) -> String {
         plan(report, never_lock),
         changes(report),
         list("BIOS settings that were not found, and would be skipped:", &report.setup.not_found),
+        stays_open(report),
         list("Not checked:", &report.not_checked),
+        lockdown_entry(report),
         verdict(report),
     ];
     sections.into_iter().filter(|section| !section.is_empty()).collect::<Vec<_>>().join("\n\n")
@@ -61,7 +63,7 @@ fn machine(report: &CheckReport) -> String {
 
 fn sensors(summary: &SensorSummary) -> String {
     let counts: Vec<_> = summary.parts.iter().map(|(kind, count)| format!("{kind} {count}")).collect();
-    format!("faults: {}; parts read: {}", summary.faults.len(), counts.join(", "))
+    format!("faults: {}; GPUs: {}; parts read: {}", summary.faults.len(), summary.gpus, counts.join(", "))
 }
 
 fn faults(report: &CheckReport) -> String {
@@ -78,6 +80,7 @@ fn plan(report: &CheckReport, never_lock: bool) -> String {
     let lockdown = match report.has_lockdown {
         Some(false) => "the vendor tables have none for it".to_owned(),
         _ if never_lock => "would be left open".to_owned(),
+        _ if report.lockdown_entry.is_some() => "cannot be completed".to_owned(),
         _ => step(&setup.lockdown, "would be turned on"),
     };
     let boot_order =
@@ -145,8 +148,27 @@ fn list(heading: &str, items: &[String]) -> String {
     format!("{heading}\n{}", lines.join("\n"))
 }
 
+fn stays_open(report: &CheckReport) -> String {
+    const HEADING: &str = "Left open between the host and its BMC:";
+    match report.stays_open.as_deref() {
+        None if is_dpu(report) => String::new(),
+        None => format!("{HEADING} {NOT_KNOWN}"),
+        Some([]) => format!("{HEADING} no way that is known"),
+        Some(lines) => list(HEADING, lines),
+    }
+}
+
+fn lockdown_entry(report: &CheckReport) -> String {
+    let Some(entry) = &report.lockdown_entry else { return String::new() };
+    format!(
+        "To accept what is left open and keep the rest of the lockdown, give this file as --vendor-tables:\n\n{entry}"
+    )
+}
+
 fn verdict(report: &CheckReport) -> String {
-    if !report.would_work {
+    if report.needs_power_on && report.missing.len() == 1 {
+        "Verdict: turn the host on, and check again".to_owned()
+    } else if !report.would_work {
         list("Verdict: would not work as it is", &report.missing)
     } else if report.not_checked.is_empty() {
         "Verdict: would work".to_owned()

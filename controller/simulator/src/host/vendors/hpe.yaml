@@ -69,6 +69,7 @@ resources:
     Oem:
       Hpe:
         VirtualNICEnabled: true
+        RequireHostAuthentication: false   # as on a recorded DL380a Gen11
         Actions:
           "#HpeiLO.ResetToFactoryDefaults": { target: /redfish/v1/Managers/1/Actions/Oem/Hpe/HpeiLO.ResetToFactoryDefaults/ }
   /redfish/v1/Managers/1/NetworkProtocol: { IPMI: { ProtocolEnabled: false }, Oem: { Hpe: { KcsEnabled: true } } }
