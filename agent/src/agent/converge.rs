@@ -180,8 +180,12 @@ impl Agent {
         }
         let (plan, began) = (self.plan_for(target), system_now());
         tracing::debug!(?plan, nvue = target.nvue.short(), "applying");
-        let before =
-            FormerState { marker: self.dpu.marker(), verified: self.dpu.is_verified(), applied: &self.applied };
+        let before = FormerState {
+            marker: self.dpu.marker(),
+            verified: self.dpu.is_verified(),
+            lists_revisions: self.drift.known().is_some(),
+            applied: &self.applied,
+        };
         let (site, settings) = (&mut self.site, &self.settings);
         let baseline = match plan.replaces_nvue() && !target.cuts_off_host() {
             true => Baseline::take(settings, is_controller_reachable).await,
@@ -203,7 +207,11 @@ impl Agent {
         self.drift.compared(done.changed && !plan.replaces_nvue());
         self.dpu.applied(done.marker, done.changed && !is_small, &target.files.expected, done.runs_since);
         if self.drift.is_on() && plan.verifies_nvue() {
-            self.drift.verified(applied_revision(&self.settings.hbn).await.ok());
+            let revision = match done.revision {
+                Some(known) => Some(known),
+                None => applied_revision(&self.settings.hbn).await.ok(),
+            };
+            self.drift.verified(revision);
         }
         self.record_boot();
         Ok(())

@@ -70,7 +70,10 @@ pub(crate) async fn apply(
     }
     // What has run before is not on trial: after a reboot, NVUE would go back to nothing.
     let trial = Some(settings.hbn.confirm).filter(|time| !time.is_zero() && plan.replaces_nvue());
-    let replaced = match change.replace(plan.nvue, ReplaceOptions { trial, ..ReplaceOptions::default() }).await {
+    // A public address has to move within seconds, so NVUE is asked nothing that is known. Other changes can afford to.
+    let is_move = before.differs_only_in_public_addresses(target);
+    let options = ReplaceOptions { trial, lists_revisions: is_move && before.lists_revisions, ..Default::default() };
+    let replaced = match change.replace(plan.nvue, options).await {
         Ok(replaced) => replaced,
         Err(fault) if fault.outcome_unknown() => return Err(change.outcome_unknown(&fault).await),
         Err(fault) => return Err(change.not_started(fault.to_string()).await.because_of(&fault)),
@@ -87,7 +90,7 @@ pub(crate) async fn apply(
         DhcpStep::Install => dhcp.install(&target.files.dhcp).await,
         DhcpStep::Stop => dhcp.stop(&target.files.dhcp).await,
         // No interface has been made anew.
-        DhcpStep::Keep if before.differs_only_in_public_addresses(target) => Ok(()),
+        DhcpStep::Keep if is_move => Ok(()),
         DhcpStep::Keep => change.listen_again(replaced).await,
     };
     if let Err(fault) = followed {
@@ -111,7 +114,10 @@ pub(crate) async fn apply(
     }
     let done = recorded(target, before, changed)?;
     nvue.after_apply().await;
-    Ok(Done { runs_since, ..done })
+    // The operator's command may have applied another revision.
+    let knows_revision = is_move && replaced == NvueDone::OnTrial && settings.hbn.after_apply.is_empty();
+    let revision = if knows_revision { nvue.tried_revision() } else { None };
+    Ok(Done { runs_since, revision, ..done })
 }
 
 /// Brings the marker's configuration back after HBN has started. `blank` names the DHCP server's files.
@@ -122,7 +128,7 @@ pub(crate) async fn restore(
     settings: &Settings,
 ) -> Result<(), String> {
     let (nvue, dhcp) = (Nvue::new(&settings.hbn, applied), DhcpService::new(settings));
-    let before = FormerState { marker: Some(marker), verified: false, applied };
+    let before = FormerState { marker: Some(marker), verified: false, lists_revisions: false, applied };
     let change = Change { nvue: &nvue, dhcp: &dhcp, before: &before, target: blank };
     change.restore(marker).await?;
     change.offload(Direction::Back).await;
@@ -210,7 +216,7 @@ fn recorded(target: &Target, before: &FormerState<'_>, changed: bool) -> Result<
     match written.and_then(|()| before.applied.set(Note::HalfApplied, false)) {
         Ok(()) => {
             DhcpBackup::discard(before.applied);
-            Ok(Done { marker, changed, runs_since: steady_now() })
+            Ok(Done { marker, changed, runs_since: steady_now(), revision: None })
         }
         Err(error) => Err(ApplyFault::new(
             format!("the configuration runs, but that cannot be recorded in the state directory: {error}"),

@@ -15,6 +15,8 @@ pub(crate) struct Done {
     pub(crate) changed: bool,
     /// Since when all of it runs. A trial comes after that.
     pub(crate) runs_since: Instant,
+    /// This is NVUE's applied revision, if it need not be asked for.
+    pub(crate) revision: Option<String>,
 }
 
 /// Why the target does not run, and what is known to run instead.
@@ -59,6 +61,8 @@ pub(crate) struct FormerState<'a> {
     pub(crate) marker: Option<&'a Marker>,
     /// NVUE confirmed the marker's configuration, and nothing has happened since that could change it.
     pub(crate) verified: bool,
+    /// NVUE has listed its revisions when that configuration was last verified.
+    pub(crate) lists_revisions: bool,
     pub(crate) applied: &'a AppliedDir,
 }
 

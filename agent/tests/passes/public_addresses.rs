@@ -37,7 +37,11 @@ async fn only_a_change_of_more_than_public_addresses_restarts_dhcp_and_has_to_se
         assert_eq!(report.instance_network_config_version(), version);
         let is_routed = dpu.running().at(&["vrf", "default", "router", "static", "203.0.113.7/32"]).is_some();
         assert_eq!(is_routed, !addresses.is_empty(), "{version}");
-        assert_eq!(dpu.commands().iter().any(|line| line.contains("restart")), changes_more, "{version}");
+        let commands = dpu.commands();
+        let calls_of_nv = commands.iter().filter(|line| line.starts_with("nv ")).count();
+        assert_eq!(calls_of_nv, if changes_more { 9 } else { 7 }, "{commands:?}");
+        assert!(commands.iter().any(|line| line.ends_with("--confirm-yes")), "{commands:?}");
+        assert_eq!(commands.iter().any(|line| line.contains("restart")), changes_more, "{version}");
         let settles = report.dpu_health.unwrap().alerts.iter().any(|alert| alert.id == "PostConfigCheckWait");
         assert_eq!(settles, changes_more, "{version}");
     }

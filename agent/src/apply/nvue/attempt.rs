@@ -16,6 +16,8 @@ pub(crate) struct ReplaceOptions {
     pub(crate) trial: Option<Duration>,
     /// Do not wait until the outcome of an earlier change is known.
     pub(crate) at_once: bool,
+    /// NVUE is known to list its revisions, so it is not asked for them before a trial.
+    pub(crate) lists_revisions: bool,
 }
 
 /// One attempt to give NVUE a text.

@@ -122,7 +122,7 @@ impl<'a> NvCommand<'a> {
     async fn apply(&self, revision: Option<&str>, differs: bool, attempt: &Attempt<'_>) -> Result<Offer, NvueFault> {
         if let Some(time) = differs.then(|| attempt.trial()).flatten() {
             match revision {
-                Some(revision) if self.revisions().await.is_some() => {
+                Some(revision) if attempt.options.lists_revisions || self.revisions().await.is_some() => {
                     attempt.journal.begin_apply(true)?;
                     match self.start_trial(revision, time).await {
                         Err(NvueFault::UnknownOption { reason, .. }) => no_trial(&reason),

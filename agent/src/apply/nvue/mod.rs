@@ -105,6 +105,14 @@ impl<'a> Nvue<'a> {
         Ok(())
     }
 
+    /// Returns the revision that `nv` has last taken on trial, if any.
+    pub(crate) fn tried_revision(&self) -> Option<String> {
+        match &self.transport {
+            Transport::Command(nv) => nv.trial.borrow().as_ref().map(|trial| trial.revision.clone()),
+            Transport::Rest(_) => None,
+        }
+    }
+
     /// Rolls back a text that is on trial. It counts as rolled back only once NVUE reports that.
     pub(crate) async fn roll_back(&self) -> Result<(), NvueFault> {
         match &self.transport {
