@@ -73,3 +73,8 @@ impl HostFilter {
         Ok(())
     }
 }
+
+/// Parses the value of an option `--label`.
+pub(crate) fn label(text: &str) -> Result<(String, String), &'static str> {
+    text.split_once('=').map(|(key, value)| (key.to_owned(), value.to_owned())).ok_or("expected KEY=VALUE")
+}

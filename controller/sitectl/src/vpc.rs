@@ -1,5 +1,7 @@
 //! `sitectl vpc`.
 
+use std::collections::BTreeMap;
+
 use proto::site::{
     CreateVpcRequest, DeleteVpcRequest, ListVpcsRequest, ListVpcsResponse, PeerVpcsRequest, SetVpcSourceCheckRequest,
     UpdateVpcRequest, Vpc, VpcRef,
@@ -8,7 +10,7 @@ use proto::site::{
 use crate::{
     connect::{Controller, heeded},
     failure::Failure,
-    filter::TenantFilter,
+    filter::{TenantFilter, label},
     output::{Format, Listing},
     owned::{Named, Owned, deleted},
 };
@@ -38,10 +40,13 @@ pub(crate) enum VpcCommand {
         no_source_check: bool,
         #[command(flatten)]
         dns: Dns,
+        /// A label; may be repeated
+        #[arg(long = "label", value_name = "KEY=VALUE", value_parser = label)]
+        labels: Vec<(String, String)>,
     },
-    /// Changes a VPC's name servers, domain or source check, or adds prefixes
+    /// Changes a VPC's name servers, domain, labels or source check, or adds prefixes
     #[command(group(clap::ArgGroup::new("change").required(true).multiple(true)
-        .args(["nameservers", "domain", "clear_nameservers", "add_prefixes", "source_check"])))]
+        .args(["nameservers", "domain", "clear_nameservers", "add_prefixes", "source_check", "labels", "remove_labels"])))]
     #[command(after_help = "Example:\n  sitectl vpc update blue --nameserver 10.20.0.53 --domain acme.example")]
     Update {
         #[command(flatten)]
@@ -57,8 +62,14 @@ pub(crate) enum VpcCommand {
         /// Checks source addresses (anti-spoofing); `off` lets its hosts send from any address, as routers do
         #[arg(long, value_name = "on|off")]
         source_check: Option<types::Truth>,
+        /// Sets a label; may be repeated
+        #[arg(long = "label", value_name = "KEY=VALUE", value_parser = label)]
+        labels: Vec<(String, String)>,
+        /// Removes a label; may be repeated
+        #[arg(long = "remove-label", value_name = "KEY")]
+        remove_labels: Vec<String>,
     },
-    /// Shows one VPC with its name servers and domain
+    /// Shows one VPC with its name servers, domain and labels
     #[command(after_help = "Example:\n  sitectl vpc show blue")]
     Show(Named),
     /// Lists VPCs with their VNI and prefixes
@@ -119,7 +130,16 @@ pub(crate) async fn run(command: VpcCommand, mut controller: Controller, format:
     let failure = controller.failure();
     let site = &mut controller.site;
     match command {
-        VpcCommand::Create { name, tenant, prefixes, virtualization, routing_profile, no_source_check, dns } => {
+        VpcCommand::Create {
+            name,
+            tenant,
+            prefixes,
+            virtualization,
+            routing_profile,
+            no_source_check,
+            dns,
+            labels,
+        } => {
             let request = CreateVpcRequest {
                 name,
                 tenant_organization_id: tenant,
@@ -129,14 +149,23 @@ pub(crate) async fn run(command: VpcCommand, mut controller: Controller, format:
                 no_source_check,
                 nameservers: dns.nameservers,
                 domain: dns.domain.unwrap_or_default(),
+                labels: labels.into_iter().collect(),
             };
             let vpc = site.create_vpc(request).await.map(heeded).map_err(failure)?;
             format.answer(&vpc, |vpc| list(std::slice::from_ref(vpc)).table())
         }
-        VpcCommand::Update { vpc, dns: Dns { nameservers, domain }, clear_nameservers, add_prefixes, source_check } => {
+        VpcCommand::Update { vpc, dns, clear_nameservers, add_prefixes, source_check, labels, remove_labels } => {
             let vpc = reference(&mut controller, vpc).await?;
             let site = &mut controller.site;
-            let changes = UpdateVpcRequest { vpc: String::new(), nameservers, clear_nameservers, domain, add_prefixes };
+            let changes = UpdateVpcRequest {
+                vpc: String::new(),
+                nameservers: dns.nameservers,
+                clear_nameservers,
+                domain: dns.domain,
+                add_prefixes,
+                labels: labels.into_iter().collect(),
+                remove_labels,
+            };
             if changes != UpdateVpcRequest::default() {
                 site.update_vpc(UpdateVpcRequest { vpc: vpc.clone(), ..changes }).await.map_err(&failure)?;
             }
@@ -199,6 +228,10 @@ fn show(vpc: &Vpc) -> String {
         format!("name servers: {}", or_of_site(&vpc.nameservers.join(" "))),
         format!("domain: {}", or_of_site(&vpc.domain)),
     ];
+    if !vpc.labels.is_empty() {
+        let labels = BTreeMap::from_iter(&vpc.labels).into_iter().map(|(key, value)| format!("{key}={value}"));
+        lines.push(format!("labels: {}", Vec::from_iter(labels).join(",")));
+    }
     let without = vpc.instances_without_nameservers;
     if without > 0 {
         lines.push(format!(

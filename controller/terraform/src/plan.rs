@@ -22,6 +22,12 @@ pub(crate) struct Change {
 }
 
 impl Change {
+    /// Returns the keys that the change takes out of a map.
+    pub(crate) fn removed_keys(&self, name: &str) -> Vec<String> {
+        let former_keys = self.prior.get(name).as_object().into_iter().flat_map(|map| map.keys());
+        former_keys.filter(|key| self.planned.get(name).get(key).is_none()).cloned().collect()
+    }
+
     /// Returns true if an attribute changes. One that is not known yet may change, so it counts.
     pub(crate) fn changes(&self, name: &str) -> bool {
         self.prior.value(name) != self.planned.value(name)

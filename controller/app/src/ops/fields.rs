@@ -134,7 +134,7 @@ fn invalid_name(field: &str) -> DetailedError {
     invalid_field(field, format!("must have 1 to {MAX_RESOURCE_NAME_BYTES} bytes without control characters"))
 }
 
-/// Refuses the labels of a request for servers by their number, before any work is done for each of them.
+/// Refuses the labels of a server or a VPC by their number, before any work is done for each of them.
 pub(super) fn check_label_count(count: usize) -> Result<(), DetailedError> {
     if count > MAX_LABELS {
         Err(invalid_field("labels", format_args!("more than {MAX_LABELS} labels")))

@@ -4,7 +4,7 @@
 //! these and the request. So nothing else is stored, a repeat is recognised for as long as the resource exists, also after
 //! a change of it, and the same key with another request is told from a repeat.
 
-use std::{fmt::Display, str::FromStr};
+use std::{collections::BTreeMap, fmt::Display, str::FromStr};
 
 use sha2::{Digest as _, Sha256};
 use uuid::{Builder, Uuid};
@@ -30,10 +30,23 @@ impl KeyedId {
         tenant: &TenantName,
         request: &impl prost::Message,
     ) -> Result<Option<Self>, DetailedError> {
+        Self::with_labels(caller, tenant, request, &BTreeMap::new())
+    }
+
+    /// Works like [`Self::of`] for a request whose map of labels was taken out of it.
+    pub(super) fn with_labels(
+        caller: &Caller,
+        tenant: &TenantName,
+        request: &impl prost::Message,
+        labels: &BTreeMap<String, String>,
+    ) -> Result<Option<Self>, DetailedError> {
         let Some(key) = caller.request_key() else { return Ok(None) };
         let key = required_text(HEADER, key)?;
         let of_key = Sha256::new_with_prefix(serde_json::json!([tenant.as_str(), key]).to_string());
-        let of_request = of_key.clone().chain_update(request.encode_to_vec());
+        let mut of_request = of_key.clone().chain_update(request.encode_to_vec());
+        for (key, value) in labels {
+            of_request.update(serde_json::json!([key, value]).to_string());
+        }
         let half = |hash: Sha256| u64::from_be_bytes(hash.finalize().first_chunk().copied().unwrap_or_default());
         let bytes = Uuid::from_u64_pair(half(of_key), half(of_request)).into_bytes();
         Ok(Some(Self(Builder::from_custom_bytes(bytes).into_uuid())))

@@ -64,6 +64,8 @@ pub struct SiteCache {
     pub items: Collection<NamedItem>,
     /// The name servers and domains of the VPCs that have their own, by id.
     pub vpc_dns: Collection<VpcDns>,
+    /// The labels of VPCs as keys and values, by the VPC's id.
+    pub vpc_labels: Collection<(String, String)>,
     /// The unfinished deletions of VPCs and security groups, by [`Deletion::name`].
     pub deletions: Collection<Deletion>,
     /// Public addresses, by tenant.

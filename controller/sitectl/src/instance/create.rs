@@ -8,11 +8,12 @@ use proto::{
     tenants::{CreateServersRequest, Server},
 };
 
-use super::{batch::Wait, interface::find_vpc, labels::label, network::NetworkArgs, os::OsArgs};
+use super::{batch::Wait, interface::find_vpc, network::NetworkArgs, os::OsArgs};
 use crate::{
     connect::{Controller, heeded_except},
     extension_service,
     failure::Failure,
+    filter::label,
     public_address, terminal,
 };
 

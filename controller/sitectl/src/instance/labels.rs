@@ -2,9 +2,7 @@
 
 use proto::tenants::UpdateServerRequest;
 
-pub(super) fn label(text: &str) -> Result<(String, String), &'static str> {
-    text.split_once('=').map(|(key, value)| (key.to_owned(), value.to_owned())).ok_or("expected KEY=VALUE")
-}
+use crate::filter::label;
 
 #[derive(clap::Args, Default, PartialEq)]
 pub(crate) struct LabelArgs {

@@ -9,6 +9,7 @@ use super::{
     racks::RACK_REPORTS,
     tenants::{ITEMS, TENANTS},
     vpc_dns::VPC_DNS,
+    vpc_labels::VPC_LABELS,
 };
 use crate::writer::{AnyCachedTable, Tx};
 
@@ -24,6 +25,7 @@ impl Tx {
         &SERVICES,
         &TENANTS,
         &VPC_DNS,
+        &VPC_LABELS,
     ];
 }
 

@@ -64,6 +64,7 @@ mod usage;
 mod usage_clock;
 mod validation_runs;
 mod vpc_dns;
+mod vpc_labels;
 mod vpc_prefixes;
 mod vpcs;
 mod wipe_records;

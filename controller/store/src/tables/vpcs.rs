@@ -1,6 +1,6 @@
 //! VPCs, prefixes and peerings.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use fleet::{Deletion, NumberPool, Vpc, VpcDns, VpcId, VpcPrefix, VpcPrefixId};
 use sqlx::{AssertSqlSafe, any::AnyRow};
@@ -232,6 +232,7 @@ impl Tx {
         }
         self.release_numbers(&vpc.id.to_string()).await?;
         self.put_vpc_dns(vpc.id, &VpcDns::default()).await?;
+        self.put_vpc_labels(vpc.id, &BTreeMap::new()).await?;
         self.remove_deletion(&Deletion::Vpc(vpc.id)).await?;
         let id = vpc.id.to_string();
         let statements = [

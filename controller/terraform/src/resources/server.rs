@@ -221,9 +221,7 @@ fn patch(change: &Change) -> Map<String, Json> {
         body.insert("next_system".to_owned(), keys_of(&change.planned).into());
     }
     if change.changes("labels") {
-        let former_keys = change.prior.get("labels").as_object().into_iter().flat_map(Map::keys);
-        let removed = former_keys.filter(|key| change.planned.get("labels").get(key).is_none());
-        body.insert("remove_labels".to_owned(), removed.cloned().collect());
+        body.insert("remove_labels".to_owned(), change.removed_keys("labels").into());
     }
     body
 }

@@ -14,13 +14,13 @@ use crate::{
     schema::{
         Attribute,
         Mode::{EmptyByDefault, SiteDefault},
-        Type::{Text, TextList},
+        Type::{Text, TextList, TextMap},
         members, same_in_any_case, same_in_any_order,
     },
 };
 
 const PATH: &str = "vpcs";
-const CREATED_WITH: &[&str] = &["name", "prefixes", "virtualization", "nameservers", "domain"];
+const CREATED_WITH: &[&str] = &["name", "prefixes", "virtualization", "nameservers", "domain", "labels"];
 const SCHEMA: &[Attribute] = &[
     ID,
     NAME.replacing(),
@@ -35,6 +35,7 @@ const SCHEMA: &[Attribute] = &[
         .compared_by(same_in_any_case)
         .shown_differently(),
     Attribute::new("security_group", Text, EmptyByDefault, "The group of the servers that have none of their own."),
+    Attribute::new("labels", TextMap, EmptyByDefault, "All its labels."),
 ];
 
 pub(super) struct Vpc;
@@ -93,7 +94,10 @@ impl Resource for Vpc {
         if change.changes("security_group") {
             set_group(api, planned).await?;
         }
-        let mut body = planned.body(&change.changed(&["nameservers", "domain"]));
+        let mut body = planned.body(&change.changed(&["nameservers", "domain", "labels"]));
+        if change.changes("labels") {
+            body.insert("remove_labels".to_owned(), change.removed_keys("labels").into());
+        }
         if change.changes("nameservers") && items(planned.get("nameservers")).is_empty() {
             body.insert("clear_nameservers".to_owned(), true.into());
         }

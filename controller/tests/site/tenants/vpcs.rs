@@ -43,3 +43,25 @@ async fn a_vpc_grows_within_its_block_and_servers_use_what_has_room() {
     assert_eq!(cleared["domain"], "");
     site.daemon.stop().await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_vpc_keeps_its_labels_until_they_are_removed() {
+    let market = Market::start().await;
+    let acme = &market.acme;
+    let labels: Value = (0..64).map(|number| (format!("key-{number}"), "x")).collect();
+    let request = json!({ "name": "red", "labels": labels });
+    // The order of a map must not make a repeated request look like another.
+    for _ in 0..2 {
+        assert!(acme.send("POST vpcs", request.clone(), &[("Idempotency-Key", "one")]).await.status().is_success());
+    }
+    assert_eq!(acme.get("vpcs/red").await["labels"], labels);
+    for wrong in [json!({ "more": "x" }), json!({ " ": "x" }), json!({ "key-0": "a\nb" })] {
+        assert_eq!(acme.refusal("PATCH vpcs/red", json!({ "labels": wrong })).await, "400 invalid labels");
+    }
+
+    assert_eq!(market.sitectl(acme, "vpc create green --label team=ml --label stage=test").await.0, 0);
+    let (_, shown) = market.sitectl(acme, "vpc update green --label owner=ada --remove-label stage").await;
+    assert!(shown.contains("labels: owner=ada,team=ml"), "{shown}");
+    assert_eq!(acme.get("vpcs/blue").await["labels"], json!({}));
+    market.site.daemon.stop().await;
+}

@@ -18,4 +18,5 @@ mod public_ports;
 mod reach;
 pub(super) mod security_group;
 pub(super) mod vpc;
+mod vpc_labels;
 mod vpc_update;

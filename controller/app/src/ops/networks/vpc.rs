@@ -1,5 +1,7 @@
 //! Creates, finds and peers VPCs, and adds and deletes their segments.
 
+use std::collections::HashMap;
+
 use fleet::{
     Networks, SiteCache, Virtualization, Vpc, VpcDns, VpcId, VpcPrefix,
     network::{Holder, overlap, parse_domain, parse_nameservers},
@@ -9,7 +11,7 @@ use proto::site;
 use store::{StoreError, Tx};
 use types::Timestamp;
 
-use super::name_reuse::free_name_of_vpc;
+use super::{name_reuse::free_name_of_vpc, vpc_labels::parse_labels};
 use crate::{
     network::{VpcError, create_segment, delete_segment, free_prefix, peer_vpcs, plan_vpc, set_source_check},
     ops::{
@@ -94,6 +96,7 @@ impl Operations {
         }
         let mut prefixes = parse_prefixes("prefixes", &request.prefixes)?;
         let dns = parse_dns(&request.nameservers, &request.domain)?;
+        let labels = parse_labels(&request.labels)?;
         let virtualization: Virtualization = match request.virtualization.as_str() {
             "" => site.virtualization,
             text => text.parse().map_err(|error| invalid_field("virtualization", error))?,
@@ -108,7 +111,8 @@ impl Operations {
         let owner = self.admit_tenant(&mut tx, caller, tenant.as_str()).await?;
         let blocks = owner.blocks;
         let name = caller.name_to_store(&request.name)?;
-        let keyed_id = KeyedId::of(caller, tenant, request)?;
+        let unlabelled = site::CreateVpcRequest { labels: HashMap::new(), ..request.clone() };
+        let keyed_id = KeyedId::with_labels(caller, tenant, &unlabelled, &labels)?;
         if let Some(earlier) = check_name_or_repeat(&mut tx, &cache, caller, tenant, &name, keyed_id).await? {
             tx.confirm().await?;
             return Ok(earlier);
@@ -157,6 +161,9 @@ impl Operations {
         }
         if dns != VpcDns::default() {
             tx.put_vpc_dns(vpc.id, &dns).await?;
+        }
+        if !labels.is_empty() {
+            tx.put_vpc_labels(vpc.id, &labels).await?;
         }
         if request.no_source_check {
             tx.set_vpc_source_check(vpc.id, false).await?;

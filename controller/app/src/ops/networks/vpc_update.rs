@@ -1,10 +1,13 @@
-//! Changes a VPC's name servers, domain and prefixes, and shows how far its name servers have come.
+//! Changes a VPC's name servers, domain, prefixes and labels, and shows how far its name servers have come.
 
 use fleet::{HostRecord, Used, Vpc, VpcDns, VpcId, VpcPrefix, network::dns_vpc};
 use proto::site;
 use types::Timestamp;
 
-use super::vpc::{MAX_PREFIXES, check_may_grow, known_vpc, parse_dns, parse_prefixes, told_of_prefixes};
+use super::{
+    vpc::{MAX_PREFIXES, check_may_grow, known_vpc, parse_dns, parse_prefixes, told_of_prefixes},
+    vpc_labels::{changed_labels, parse_labels},
+};
 use crate::{
     network::{add_prefixes, set_dns},
     ops::{
@@ -24,6 +27,7 @@ impl Operations {
     ) -> Result<VpcId, DetailedError> {
         caller.require(Permission::ManageBelongings)?;
         let asked = parse_dns(&request.nameservers, request.domain())?;
+        let asked_labels = parse_labels(&request.labels)?;
         if request.add_prefixes.len() > MAX_PREFIXES {
             return Err(invalid_field("add_prefixes", format!("more than {MAX_PREFIXES}")));
         }
@@ -54,6 +58,13 @@ impl Operations {
         if dns != former {
             set_dns(&mut tx, &vpc, &dns, Timestamp::now()).await?;
             changes.push(describe(&dns));
+        }
+
+        let former_labels = tx.vpc_labels(vpc.id).await?;
+        let labels = changed_labels(&former_labels, asked_labels, &request.remove_labels)?;
+        if labels != former_labels {
+            tx.put_vpc_labels(vpc.id, &labels).await?;
+            changes.push("labels".to_owned());
         }
 
         if changes.is_empty() {

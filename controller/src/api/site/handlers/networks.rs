@@ -34,6 +34,7 @@ async fn whole_vpc(service: &SiteService, caller: &Caller, vpc: Vpc, peers: Vec<
     shown.foreign_peers = service.ops.foreign_peers(caller, &vpc).await?;
     service.ops.vpc_state(&vpc).await?.clone_into(&mut shown.state);
     service.ops.show_vpc_dns(&vpc, &mut shown).await?;
+    shown.labels = service.ops.vpc_labels(&vpc).await?;
     Ok(shown)
 }
 
