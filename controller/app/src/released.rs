@@ -17,6 +17,7 @@ use tokio::sync::watch;
 
 use crate::{
     boot::BootService,
+    consoles::{Consoles, Viewer},
     interlocks::Interlock,
     management::{Leases, ManagementNetwork},
     network::AdoptError,
@@ -27,6 +28,26 @@ use crate::{
     site_file::{SiteFile, SiteFileError, SpecFault, check_new_addresses_beside},
     status::pending::{pending_requests_with, reason_with_macs},
 };
+
+impl Consoles {
+    /// Opens the console of an instance's host.
+    #[deprecated(note = "use `open_instance_detailed`, whose error names its field")]
+    pub async fn open_instance(&self, caller: &Caller, instance: &str) -> Result<Viewer, OpError> {
+        Ok(self.open_instance_detailed(caller, instance).await?)
+    }
+
+    /// Returns an instance's recording.
+    #[deprecated(note = "use `instance_log_detailed`, whose error names its field")]
+    pub async fn instance_log(&self, caller: &Caller, instance: &str) -> Result<site::ConsoleLog, OpError> {
+        Ok(self.instance_log_detailed(caller, instance).await?)
+    }
+
+    /// Types for a viewer.
+    #[deprecated(note = "use `write_detailed`, whose error names its field")]
+    pub async fn write(&self, caller: &Caller, request: site::WriteConsoleRequest) -> Result<(), OpError> {
+        Ok(self.write_detailed(caller, request).await?)
+    }
+}
 
 impl Site {
     /// Gives the operations and the reconciler's settings that are made from now on these limits of the interlocks.

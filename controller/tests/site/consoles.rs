@@ -105,7 +105,8 @@ async fn sees(viewer: &mut Viewer, text: &str) {
 }
 
 async fn write(consoles: &Consoles, role: Role, viewer: &Viewer, text: &str) -> Result<(), OpError> {
-    consoles.write(&caller(role), WriteConsoleRequest { ticket: viewer.ticket().to_owned(), data: text.into() }).await
+    let request = WriteConsoleRequest { ticket: viewer.ticket().to_owned(), data: text.into() };
+    Ok(consoles.write_detailed(&caller(role), request).await?)
 }
 
 async fn receives(host: &mut TcpStream, text: &str) {
@@ -163,7 +164,7 @@ async fn needs_ipmi_a_tenants_console_ends_with_the_release_and_nobody_else_gets
     let vpc = rig.site.create_vpc().await;
     let instance = rig.site.create_instance(1, &vpc).await;
     let (id, record) = (instance.value.as_str(), rig.site.record(1).await);
-    assert!(consoles.open_instance(&tenant, id).await.is_err(), "it is not handed over yet");
+    assert!(consoles.open_instance_detailed(&tenant, id).await.is_err(), "it is not handed over yet");
     let (version, mut tx) = (record.host.desired_network_version, rig.site.store.write().await.unwrap());
     tx.set_host_network(&record.host.id, version, false, None, controller::Timestamp::now()).await.unwrap();
     let restart = fleet::Finding::new(fleet::FindingId::RESTART, true, controller::Timestamp::now());
@@ -171,14 +172,14 @@ async fn needs_ipmi_a_tenants_console_ends_with_the_release_and_nobody_else_gets
     tx.commit().await.unwrap();
     // Here the rules both record the console and let the tenant attach.
     rig.site.put_in_state(&record.host.id, "Assigned/NetworkConfigUpdate/WaitingForConfigSynced").await;
-    let refusal = rig.consoles("").open_instance(&tenant, id).await.err().unwrap();
-    assert!(matches!(refusal, OpError::PermissionDenied(_)), "{refusal}");
+    let refusal = rig.consoles("").open_instance_detailed(&tenant, id).await.err().unwrap();
+    assert!(matches!(refusal.error(), OpError::PermissionDenied(_)), "{refusal}");
 
-    let (mut viewer, mut host) = (consoles.open_instance(&tenant, id).await.unwrap(), rig.host().await);
+    let (mut viewer, mut host) = (consoles.open_instance_detailed(&tenant, id).await.unwrap(), rig.host().await);
     host.write_all(b"\x1b[2Jtenant's words\r\n").await.unwrap();
     sees(&mut viewer, "\x1b[2Jtenant's words\r\n").await;
     let owner = Role::OfTenant(crate::support::TENANT.into());
-    let own = consoles.open_instance(&caller(owner.clone()), id).await.unwrap();
+    let own = consoles.open_instance_detailed(&caller(owner.clone()), id).await.unwrap();
     let by_another = write(&consoles, Role::OfTenant("another".into()), &own, "x").await;
     assert!(matches!(by_another, Err(OpError::NotFound(_))));
     write(&consoles, owner, &own, "own").await.unwrap();
@@ -189,9 +190,12 @@ async fn needs_ipmi_a_tenants_console_ends_with_the_release_and_nobody_else_gets
     rig.site.release(&instance).await.unwrap();
     assert!(write(&consoles, Role::Tenant, &viewer, "reboot\r").await.is_err());
     assert!(viewer.next().await.unwrap_err().to_string().contains("is released"));
-    assert!(consoles.open_instance(&tenant, id).await.is_err());
+    assert!(consoles.open_instance_detailed(&tenant, id).await.is_err());
     consoles.close_all().await;
-    assert_eq!(rig.consoles("for_tenants = true").instance_log(&tenant, id).await.unwrap().text, "tenant's words\n");
+    assert_eq!(
+        rig.consoles("for_tenants = true").instance_log_detailed(&tenant, id).await.unwrap().text,
+        "tenant's words\n"
+    );
     assert_eq!(rig.site_log().await, "");
 
     let (record, mut tx) = (rig.site.record(1).await, rig.site.store.write().await.unwrap());
@@ -289,5 +293,5 @@ async fn a_tenants_recording_begins_with_the_restart_and_not_with_its_network() 
     tx.commit().await.unwrap();
     echo("tenant").await;
     assert_eq!(rig.site_log().await, "discovery");
-    assert_eq!(consoles.instance_log(&operator, &instance.value).await.unwrap().text, "tenant");
+    assert_eq!(consoles.instance_log_detailed(&operator, &instance.value).await.unwrap().text, "tenant");
 }

@@ -20,7 +20,7 @@ use super::{
 };
 use crate::{
     driver::{Driver, Needs, PassError, Schedule},
-    ops::{Caller, OpError, Permission, Reason},
+    ops::{Caller, DetailedError, OpError, Permission, Reason, invalid_field},
     site::Site,
 };
 
@@ -96,7 +96,7 @@ impl Consoles {
     }
 
     /// Opens the console of an instance's host.
-    pub async fn open_instance(&self, caller: &Caller, instance: &str) -> Result<Viewer, OpError> {
+    pub async fn open_instance_detailed(&self, caller: &Caller, instance: &str) -> Result<Viewer, DetailedError> {
         self.check_enabled(caller)?;
         let ops = self.around.site.operations();
         let (record, id) = ops.instance_for_console(caller, instance).await?;
@@ -104,20 +104,25 @@ impl Consoles {
             return Err(OpError::FailedPrecondition(format!(
                 "instance {id} has no console while the site works on its host"
             ))
-            .because(Reason::TryAgain));
+            .because(Reason::TryAgain)
+            .about("instance_id"));
         }
         ops.note_console(caller, &record, &format!("opened the console of instance {id}")).await?;
         self.join(caller, &record, true, false).await.map_err(|error| match error {
             OpError::FailedPrecondition(why) if !caller.role().has(Permission::Operate) => {
                 warn!(host = %record.host.name, why, "a tenant's console cannot be opened");
-                OpError::FailedPrecondition("the console cannot be opened: ask the site's operators".to_owned())
+                OpError::FailedPrecondition("the console cannot be opened: ask the site's operators".to_owned()).into()
             }
-            other => other,
+            other => other.into(),
         })
     }
 
     /// An instance's recording.
-    pub async fn instance_log(&self, caller: &Caller, instance: &str) -> Result<site::ConsoleLog, OpError> {
+    pub async fn instance_log_detailed(
+        &self,
+        caller: &Caller,
+        instance: &str,
+    ) -> Result<site::ConsoleLog, DetailedError> {
         self.check_enabled(caller)?;
         let ops = self.around.site.operations();
         let (record, id) = ops.instance_for_console(caller, instance).await?;
@@ -127,15 +132,19 @@ impl Consoles {
     }
 
     /// Types for a viewer.
-    pub async fn write(&self, caller: &Caller, request: site::WriteConsoleRequest) -> Result<(), OpError> {
+    pub async fn write_detailed(
+        &self,
+        caller: &Caller,
+        request: site::WriteConsoleRequest,
+    ) -> Result<(), DetailedError> {
         self.check_enabled(caller)?;
         if request.data.len() > MAX_TYPED_BYTES {
-            return Err(OpError::InvalidArgument(format!("data: has more than {MAX_TYPED_BYTES} bytes")));
+            return Err(invalid_field("data", format_args!("has more than {MAX_TYPED_BYTES} bytes")));
         }
-        let closed = || OpError::NotFound("that console is not open".to_owned());
+        let closed = || OpError::NotFound("that console is not open".to_owned()).about("ticket");
         let seat = self.tickets.lock().unwrap_or_else(PoisonError::into_inner).get(&request.ticket).cloned();
         let seat = seat.filter(|seat| seat.is_for(caller)).ok_or_else(closed)?;
-        seat.check()?;
+        seat.check().map_err(|error| error.about("ticket"))?;
         seat.session.input.send(request.data).await.map_err(|_| closed())
     }
 

@@ -120,7 +120,7 @@ impl DetailedError {
 
 impl OpError {
     /// Works like [`DetailedError::about`].
-    pub(super) fn about(self, field: &str) -> DetailedError {
+    pub(crate) fn about(self, field: &str) -> DetailedError {
         DetailedError::from(self).about(field)
     }
 }

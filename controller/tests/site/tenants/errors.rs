@@ -2,11 +2,14 @@
 
 use serde_json::{Value, json};
 
-use super::{KEY, Market};
+use super::{Database, KEY, Market};
+
+const NO_INSTANCE: &str = "5f0c6b1e-8a52-4c1d-9d43-2b7e6a0c9f11";
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn each_call_with_reasons_names_the_field_that_it_refuses() {
-    let Market { site, acme, operator, .. } = Market::start().await;
+    let Market { site, acme, operator, .. } =
+        Market::with(&Database::sqlite(), "[consoles]\nenabled = true\nfor_tenants = true").await;
     acme.must("POST servers", json!({ "name": "web", "count": 2, "type": "gpu-8" })).await;
     acme.must("PUT security-groups/web", json!({})).await;
     let long = "x".repeat(300);
@@ -57,6 +60,11 @@ async fn each_call_with_reasons_names_the_field_that_it_refuses() {
         ("GET instances?state=redy", Value::Null, "400 invalid state"),
         ("PATCH servers/web-1", json!({ "lables": {} }), "400 invalid lables"),
         ("PATCH servers/web-1", json!({ "next_system": { "image": "os" } }), "400 unknown_name next_system.image"),
+        ("POST consoles/open", json!({ "instance_id": "web" }), "400 invalid instance_id"),
+        ("POST consoles/log", json!({ "instance_id": NO_INSTANCE }), "404 not_found instance_id"),
+        ("POST consoles/write", json!({ "ticket": "none" }), "404 not_found ticket"),
+        ("POST consoles/write", json!({ "ticket": "none", "data": "A".repeat(8_000) }), "400 invalid data"),
+        ("PATCH vpcs/blue", json!({ "labels": { "a": long } }), "400 invalid labels"),
         ("GET wipes?host=host-1", Value::Null, "403 forbidden host"),
     ] {
         let refusal = acme.refusal(line, body).await;

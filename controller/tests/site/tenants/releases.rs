@@ -17,14 +17,14 @@ async fn only_releases_beyond_the_limit_count_against_the_quota() {
     for _ in 0..3 {
         assert_eq!(each(&acme.get("instance-types").await["types"], "quota_left"), "0 1");
         assert_eq!(rent(acme, "web").await, "201");
-        assert_eq!(rent(acme, "other").await, "429 quota_exceeded");
+        assert_eq!(rent(acme, "other").await, "429 quota_exceeded type");
         // The name means the server that is kept, in each way of asking.
         let id = acme.get("servers/web").await["id"].clone();
         assert_eq!(acme.get("instances/web").await["id"]["value"], id);
         let (code, said) = market.sitectl(acme, "instance delete web").await;
         assert!(code == 0 && said.contains(id.as_str().unwrap()), "{said}");
     }
-    assert_eq!(rent(acme, "web").await, "429 quota_exceeded");
+    assert_eq!(rent(acme, "web").await, "429 quota_exceeded type");
     market.site.daemon.stop().await;
 }
 

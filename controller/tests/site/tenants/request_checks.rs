@@ -60,7 +60,7 @@ async fn a_successor_counts_on_the_host_and_the_quota_of_its_predecessor_unless_
     let request = |name: &str| json!({ "name": name, "type": "cpu", "request_id": "next" });
     for (client, servers, expected) in [
         (&acme, json!({ "request": request("db") }), "409 name_taken name"),
-        (&acme, json!({ "request": request("new") }), "429 quota_exceeded"),
+        (&acme, json!({ "request": request("new") }), "429 quota_exceeded type"),
         (&acme, json!({ "request": request("db"), "released": [id] }), "accepted"),
         (&acme, json!({ "request": request("db"), "released": [id], "broken": [id] }), "409 no_capacity count"),
         (&globex, json!({ "request": request("db"), "released": [id] }), "409 no_capacity count"),

@@ -155,7 +155,7 @@ async fn no_race_exceeds_a_quota_or_fulfils_a_request_twice(database: &Database)
     assert!(repeated.iter().all(|one| each(&one["servers"], "id") == each(&repeated[0]["servers"], "id")));
     assert_eq!(each(&operator.get("tenants").await["tenants"], "hosts"), r#"{"gpu-8":3} {"gpu-8":2}"#);
     assert_eq!(each(&acme.get("instance-types").await["types"], "quota_left"), "0 0");
-    assert_eq!(acme.refusal("POST servers", json!({ "name": "more", "type": "cpu" })).await, "429 quota_exceeded");
+    assert_eq!(acme.refusal("POST servers", json!({ "name": "more", "type": "cpu" })).await, "429 quota_exceeded type");
 
     // A quota holds for operators too.
     let mut named = json!({ "machine_id": { "id": crate::support::host(8).to_string() }, "config": config });

@@ -7,7 +7,8 @@ use types::Timestamp;
 use crate::ops::{
     caller::{Caller, Permission},
     context::Operations,
-    error::{OpError, invalid},
+    detailed_error::{DetailedError, invalid_field},
+    error::OpError,
 };
 
 impl Operations {
@@ -27,15 +28,15 @@ impl Operations {
         &self,
         caller: &Caller,
         id: &str,
-    ) -> Result<(HostRecord, InstanceId), OpError> {
+    ) -> Result<(HostRecord, InstanceId), DetailedError> {
         caller.require(Permission::ManageInstances)?;
-        let (id, site): (InstanceId, _) =
-            (id.parse().map_err(|_| invalid("instance_id", "is no UUID"))?, self.cached().await?);
+        let id: InstanceId = id.parse().map_err(|_| invalid_field("instance_id", "is no UUID"))?;
+        let site = self.cached().await?;
         let record = site.host_of_instance(id).and_then(|host| site.current(&host));
         let record = record.filter(|record| {
             record.instance.as_ref().is_some_and(|instance| instance.id == id && caller.sees(&instance.tenant))
         });
-        Ok((record.ok_or_else(|| OpError::NotFound(format!("there is no instance {id}")))?, id))
+        Ok((record.ok_or_else(|| OpError::NotFound(format!("there is no instance {id}")).about("instance_id"))?, id))
     }
 
     /// Records the audit event, without which nobody gets a console.

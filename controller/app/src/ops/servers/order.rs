@@ -104,7 +104,7 @@ impl Order {
         &mut self,
         cache: &SiteCache,
         rented: impl Fn(&str) -> usize,
-    ) -> Result<(), OpError> {
+    ) -> Result<(), DetailedError> {
         let Some(tenant) = cache.tenants.get(self.tenant.as_str()).pop() else { return Ok(()) };
         let mut refusals = Vec::new();
         self.types.retain(|instance_type| {
@@ -115,7 +115,7 @@ impl Order {
             is_within
         });
         match refusals.into_iter().next() {
-            Some(refusal) if self.types.is_empty() => Err(refusal),
+            Some(refusal) if self.types.is_empty() => Err(refusal.about("type")),
             _ => Ok(()),
         }
     }

@@ -190,7 +190,7 @@ impl Operations {
         tx: &mut Tx,
         caller: &Caller,
         added: impl Iterator<Item = &Instance>,
-    ) -> Result<(), OpError> {
+    ) -> Result<(), DetailedError> {
         let mut counts = BTreeMap::<_, usize>::new();
         added.for_each(|one| *counts.entry((one.tenant.as_str(), type_of(one))).or_default() += 1);
         for ((name, instance_type), count) in counts {
@@ -201,7 +201,8 @@ impl Operations {
             if tenant.limit(instance_type).is_some() {
                 let all = tx.instances_using(Used::Tenant(name)).await?;
                 let has = count_for_quota(all.iter(), instance_type, self.settings.max_unfinished_releases());
-                check_quota(&tenant, instance_type, has.saturating_sub(count), count)?;
+                check_quota(&tenant, instance_type, has.saturating_sub(count), count)
+                    .map_err(|refusal| refusal.about("instance_type_id"))?;
             }
         }
         Ok(())

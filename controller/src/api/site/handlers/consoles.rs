@@ -3,7 +3,7 @@
 use proto::site;
 use tonic::Request;
 
-use super::convert::{SiteResult, respond};
+use super::convert::{SiteResult, reasoned, respond};
 use crate::{
     access::Admission,
     api::{
@@ -31,8 +31,8 @@ pub(super) async fn open_instance_console(
 ) -> SiteResult<ConsoleStream> {
     let admission = Admission::of(&request);
     let (caller, request) = service.split(request);
-    let viewer = service.consoles()?.open_instance(&caller, &request.instance_id).await;
-    respond(viewer.map(|viewer| console::stream(viewer, admission, service.stop.clone())))
+    let viewer = service.consoles()?.open_instance_detailed(&caller, &request.instance_id).await;
+    reasoned(viewer.map(|viewer| console::stream(viewer, admission, service.stop.clone())))
 }
 
 pub(super) async fn write_console(
@@ -40,7 +40,7 @@ pub(super) async fn write_console(
     request: Request<site::WriteConsoleRequest>,
 ) -> SiteResult<()> {
     let (caller, request) = service.split(request);
-    respond(service.consoles()?.write(&caller, request).await)
+    reasoned(service.consoles()?.write_detailed(&caller, request).await)
 }
 
 pub(super) async fn get_host_console_log(
@@ -56,5 +56,5 @@ pub(super) async fn read_instance_console_log(
     request: Request<site::InstanceConsoleRequest>,
 ) -> SiteResult<site::ConsoleLog> {
     let (caller, request) = service.split(request);
-    respond(service.consoles()?.instance_log(&caller, &request.instance_id).await)
+    reasoned(service.consoles()?.instance_log_detailed(&caller, &request.instance_id).await)
 }
