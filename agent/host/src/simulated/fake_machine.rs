@@ -18,6 +18,7 @@ use super::{
     fake_adapters::{self, FakeAdapter},
     fake_cards::{self, FakeCard, FakeCards},
     fake_installation,
+    fake_tpm::FakeTpm,
     hardware::{self, DRIVE_BYTES, DRIVES, FIRST_GPU, VOLUME_BYTES},
 };
 use crate::{
@@ -51,8 +52,15 @@ pub struct FakeMachine {
     cards: FakeCards,
     fault: Arc<Mutex<Option<Fault>>>,
     lacks_gpu: Arc<AtomicBool>,
-    /// The socket of its TPM, and the files that tell of its boot.
-    measured: Option<(PathBuf, Arc<BootFiles>)>,
+    /// Its TPM, and the files that tell of its boot.
+    measured: Option<(Tpm, Arc<BootFiles>)>,
+}
+
+/// What answers the commands to a machine's TPM.
+#[derive(Debug, Clone)]
+enum Tpm {
+    AtSocket(PathBuf),
+    Fake,
 }
 
 impl FakeMachine {
@@ -79,7 +87,13 @@ impl FakeMachine {
     #[must_use]
     pub fn with_tpm(&self, socket: PathBuf, event_log: Vec<u8>, command_line: &str) -> Self {
         let files = [(EVENT_LOG, event_log), ("proc/cmdline", command_line.into())];
-        Self { measured: Some((socket, Arc::new(files.into()))), ..self.clone() }
+        Self { measured: Some((Tpm::AtSocket(socket), Arc::new(files.into()))), ..self.clone() }
+    }
+
+    /// Returns the same machine with a TPM that can be cleared, but has no keys and quotes no boot.
+    #[must_use]
+    pub fn with_fake_tpm(&self) -> Self {
+        Self { measured: Some((Tpm::Fake, Arc::default())), ..self.clone() }
     }
 
     /// The same machine with SuperNICs of these serial numbers, all open.
@@ -224,8 +238,11 @@ impl System for FakeMachine {
     }
 
     fn open(&self, _: &Path) -> io::Result<Box<dyn Channel>> {
-        let (socket, _) = self.measured.as_ref().ok_or(io::ErrorKind::NotFound)?;
-        Ok(Box::new(UnixStream::connect(socket)?))
+        match &self.measured {
+            Some((Tpm::AtSocket(socket), _)) => Ok(Box::new(UnixStream::connect(socket)?)),
+            Some((Tpm::Fake, _)) => Ok(Box::new(FakeTpm::default())),
+            None => Err(io::ErrorKind::NotFound.into()),
+        }
     }
 
     fn list(&self, directory: &Path) -> BTreeSet<String> {
@@ -238,5 +255,19 @@ impl System for FakeMachine {
 
     fn log(&self, message: &str) {
         tracing::info!(serial = self.serial, "{message}");
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_image_clears_a_fake_tpm_and_gets_no_keys_from_it() {
+        let plain = FakeMachine::new("/nonexistent".into(), "host", "", "02:00:5e:00:00:01");
+        assert_eq!(crate::tpm::clear(&plain.machine()).result, "absent");
+        let machine = plain.with_fake_tpm().machine();
+        assert_eq!(crate::tpm::clear(&machine).result, "cleared");
+        assert!(crate::tpm::Tpm::open(&machine).and_then(crate::tpm::Attester::new).is_err());
     }
 }

@@ -18,6 +18,7 @@ pub(super) fn files(tag: &str, serial: &str, mac: &str) -> Vec<(String, String)>
         files.extend(entries.iter().map(|(name, text)| (format!("{directory}/{name}"), (*text).to_owned())));
     };
     add("sys/class/dmi/id", &[("sys_vendor", "Simulated"), ("product_name", "GPU server"), ("product_serial", serial)]);
+    add("sys/class/dmi/id", &[("board_serial", &format!("SIM{tag}B")), ("chassis_serial", &format!("SIM{tag}C"))]);
     let memory = format!("MemTotal: {MEMORY_KIB} kB\nMemAvailable: {MEMORY_KIB} kB");
     add("proc", &[("cpuinfo", "model name: Simulated CPU"), ("meminfo", &memory)]);
     for cpu in 0..192 {

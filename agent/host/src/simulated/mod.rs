@@ -7,6 +7,7 @@ mod fake_adapters;
 mod fake_cards;
 mod fake_installation;
 mod fake_machine;
+mod fake_tpm;
 mod hardware;
 mod image;
 #[cfg(test)]

@@ -187,8 +187,8 @@ impl BootedHost<'_> {
         if self.booted.tpm.is_none() {
             return machine;
         }
-        // The image finds no TPM there. Its report of that is replaced with the stand-in's evidence.
-        machine.with_tpm("/nonexistent".into(), Vec::new(), "")
+        // That TPM quotes no boot. The image's report of this is replaced with the stand-in's evidence.
+        machine.with_fake_tpm()
     }
 }
 
