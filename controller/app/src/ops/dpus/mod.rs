@@ -4,5 +4,6 @@ pub(super) mod bundle;
 pub(super) mod config;
 pub(super) mod config_watch;
 mod decisions;
+mod ended_faults;
 pub(super) mod enrolment;
 mod report;

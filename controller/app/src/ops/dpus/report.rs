@@ -25,9 +25,11 @@ use fleet::{
     network::{NetworkVersions, runs_instance, runs_its_part},
 };
 use proto::{forge::DpuHoldings, health};
-use store::{StoreError, Tx};
+use rules::{Purpose, RuleSet};
+use store::{Author, StoreError, Tx};
 use types::{HealthReport, Timestamp};
 
+use super::ended_faults::{describe, ended_faults, first_began_at};
 use crate::{
     facts::AGENT_SOURCE,
     ops::{
@@ -129,6 +131,7 @@ impl Operations {
             Box::pin(end_former_routes(&mut tx, dpu, &observation, &ended_routes)).await?;
         }
         note_answer(&mut tx, record, &observation).await?;
+        note_ended_faults(&mut tx, &self.queries.rules().of(record), record, dpu, &health);
         tx.put_observation(&observation).await?;
         tx.put_health_report(&dpu.id, &AppliedReport { mode: ApplyMode::Merge, report: health }).await?;
         let services = record.instance.as_ref().and_then(|instance| instance.services.as_ref());
@@ -157,6 +160,30 @@ impl Operations {
         tx.hold(&dpu.id, held).await?;
         tx.remove_health_report(&dpu.id, HELD_SOURCE).await?;
         Ok(())
+    }
+}
+
+/// Has the commit record the faults that a report ends, for operators and for the host's tenant. A change that has an
+/// author keeps its own record.
+fn note_ended_faults(tx: &mut Tx, rules: &RuleSet, record: &HostRecord, dpu: &Dpu, health: &HealthReport) {
+    let Some(former) = agents_health(record, dpu) else { return };
+    let mut faults = ended_faults(former, health);
+    // The rules raise such an alert in the agent's name, and do so for all DPUs after an outage of the controller.
+    faults.retain(|alert| !rules.purposes().includes(Purpose::Silence, &alert.id));
+    let Some(began_at) = first_began_at(&faults) else { return };
+    if tx.author().is_some() {
+        return;
+    }
+    tx.set_author(Some(&Author::controller("its DPU reports that")));
+    tx.describe(format!("fault of DPU {} ended: {}, since {began_at}", dpu.name, describe(&faults)));
+    if let Some(instance) = &record.instance
+        && rules.is_for(Purpose::InUse, &record.life.state)
+    {
+        let name = instance.id_and_name();
+        tx.tell_tenant(
+            &instance.tenant,
+            format!("instance {name}: a fault of its network card ended, since {began_at}"),
+        );
     }
 }
 
