@@ -34,6 +34,7 @@ async fn a_sheet_becomes_hosts() {
         ("host show gpu-2", 0, "SN2"),
         (&format!("{add} --dry-run"), 0, "dry run: 0 to add, 0 to change, 3 unchanged"),
         ("host add host-1 --serial SN4", 1, "host name `host-1` is already taken"),
+        ("host add gpu-1 --bmc-url https://127.0.0.1:9", 1, "or use `sitectl host update gpu-1`"),
         (&format!("host add gpu-4 --serial SN4 --bmc-url {first}"), 1, "is that of gpu-1"),
         (&format!("host add host-1 --machine-id {} --bmc-url {first} --dry-run", host(9)), 1, "is that of gpu-1"),
         ("host expected --remove gpu-3", 0, "no longer expected: gpu-3"),

@@ -215,7 +215,8 @@ impl Operations {
             return Err(OpError::InvalidArgument(error));
         }
         refuse_deleted(&self.store.read().await?.deleted_hosts().await?, &hosts)?;
-        let (hosts, expected) = ExpectedEntries::of(&specs, &hosts).split(hosts, &known)?;
+        let (hosts, expected) =
+            ExpectedEntries::of(&specs, &hosts).split(hosts, &known).map_err(with_way_to_correct)?;
         let mut tx = self.store.read().await?;
         for host in hosts.iter().filter(|host| host.has_logins()) {
             if tx.logins_are_deleted(&host.id).await? {
@@ -323,4 +324,14 @@ pub fn host_labels(host: &Host) -> HashMap<String, String> {
 /// Returns one error for several faults of host entries, each of which names its place.
 fn invalid_entries(faults: &[impl std::fmt::Display]) -> OpError {
     OpError::InvalidArgument(faults.iter().map(ToString::to_string).collect::<Vec<_>>().join("; "))
+}
+
+/// A description without a serial number can be meant for the host that has its name, but nothing proves that.
+fn with_way_to_correct(error: store::StoreError) -> OpError {
+    match &error {
+        store::StoreError::Taken { what: "host name", id } => OpError::AlreadyExists(format!(
+            "{error}: to correct that host, give its serial number, or use `sitectl host update {id}`"
+        )),
+        _ => error.into(),
+    }
 }
