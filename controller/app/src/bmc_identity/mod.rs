@@ -1,6 +1,8 @@
 //! Whether the BMC at a machine's address is that machine's. A BMC whose address or TLS key has changed is in doubt
 //! until it shows the same serial number, or else a same MAC address.
 //!
+//! Code that reads a BMC gets its address and password from [`login`], so that it cannot go on in spite of a doubt.
+//!
 //! ```text
 //! marks      serial numbers and MAC addresses, and when two sets of them are one machine's
 //! notes      the two findings: the machine as it is known, and the last reading of a BMC in doubt
@@ -21,4 +23,4 @@ pub(crate) use changes::{accept, consent_to_move, note_description, note_new_key
 pub(crate) use moves::{GivenPasswords, carry_keys, move_warnings, withhold_passwords};
 pub(crate) use notes::{DOUBT, IDENTITY};
 pub(crate) use reading::verify;
-pub(crate) use standing::{Doubt, doubt, is_due, is_known_by};
+pub(crate) use standing::{Doubt, doubt, is_due, is_known_by, login};

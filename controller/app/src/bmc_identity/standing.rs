@@ -140,6 +140,18 @@ impl<'a> Standing<'a> {
     }
 }
 
+/// Hands out the address and the password of a DPU's BMC, or else of the host's, unless that BMC is in doubt.
+pub(crate) fn login<'a>(record: &'a HostRecord, machine: &MachineId) -> Result<&'a Access, Box<Doubt>> {
+    let (machine, access) = match record.dpu(machine) {
+        Some(dpu) => (&dpu.id, &dpu.bmc),
+        None => (&record.host.id, &record.host.bmc),
+    };
+    match doubt(record, machine) {
+        Some(doubt) => Err(Box::new(doubt)),
+        None => Ok(access),
+    }
+}
+
 /// Why a change may not go to the BMC of this host or DPU; `None` if it may.
 pub(crate) fn doubt(record: &HostRecord, machine: &MachineId) -> Option<Doubt> {
     if let Some(standing) = Standing::of(record, machine) {

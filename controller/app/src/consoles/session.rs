@@ -143,14 +143,13 @@ impl Session {
     /// Redfish goes first, so the password goes only to a BMC whose TLS key and machine are the known ones.
     async fn connect(&self, around: &Surroundings, take_over: bool) -> Result<Line, String> {
         let record = self.record().ok_or(CHANGED_HANDS)?;
-        if let Some(doubt) = bmc_identity::doubt(&record, &self.host) {
-            return Err(format!("the BMC may be another machine's: {doubt}"));
-        }
+        let login = bmc_identity::login(&record, &self.host);
+        let access = login.map_err(|doubt| format!("the BMC may be another machine's: {doubt}"))?;
         if let Some(open) = &around.simulated {
-            let port = open(&record.host.bmc.url).ok_or("the BMC is not a simulated one")?;
+            let port = open(&access.url).ok_or("the BMC is not a simulated one")?;
             return Ok(Line::Simulated(port));
         }
-        let (access, directory) = (&record.host.bmc, around.settings.directory.as_path());
+        let directory = around.settings.directory.as_path();
         let port = around.bmc.console(access).await.map_err(|error| error.to_string())?;
         let is_left_over = record.finding(&self.host, FindingId::CONSOLE_SESSION).is_some();
         let opened = Target { host: &self.host, access, port, directory }.open(take_over || is_left_over).await;

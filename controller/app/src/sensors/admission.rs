@@ -1,5 +1,6 @@
 //! Whether a host's BMC may be read in the background.
 
+use bmc::Access;
 use fleet::{FindingId, HostRecord, SiteCache};
 use rules::Purpose;
 
@@ -36,15 +37,12 @@ pub(crate) fn admit(site: &Site, cache: &SiteCache, record: &HostRecord) -> Resu
     }
 }
 
-/// Checks that the host has a BMC which is known to be its own.
-pub(super) fn check_bmc(record: &HostRecord) -> Result<(), Obstacle> {
+/// Returns the login of the host's BMC, if it has one that is known to be its own.
+pub(super) fn check_bmc(record: &HostRecord) -> Result<&Access, Obstacle> {
     if record.host.bmc.url.is_empty() {
         return Err(Obstacle::NoAddress);
     }
-    match bmc_identity::doubt(record, &record.host.id) {
-        Some(doubt) => Err(Obstacle::Doubt(Box::new(doubt))),
-        None => Ok(()),
-    }
+    bmc_identity::login(record, &record.host.id).map_err(Obstacle::Doubt)
 }
 
 /// Whether the host leaves the site without a tenant, so that nobody expects it to be watched.

@@ -3,7 +3,7 @@
 use std::{sync::Arc, time::Duration};
 
 use bmc::{
-    BmcError,
+    Access, BmcError,
     sensors::{Fault, Health, LogEntry, Pace, Part, Reading, Sensors},
 };
 use fleet::{
@@ -41,6 +41,7 @@ pub struct SensorQuery {
 /// A request that may read a host's BMC. It counts against the limit until it is dropped.
 struct Admitted<'a> {
     record: HostRecord,
+    login: Access,
     pace: Pace,
     _room: SemaphorePermit<'a>,
 }
@@ -60,7 +61,7 @@ impl SensorQuery {
     /// All parts of a host, and their faults, including stored ones that have yet to end.
     pub async fn sensors(&self, caller: &Caller, host: &str) -> Result<site::HostSensors, OpError> {
         let query = self.begin(caller, host).await?;
-        let mut reading = self.bmc.full(&query.record.host.bmc, &query.pace).await.map_err(unavailable)?;
+        let mut reading = self.bmc.full(&query.login, &query.pace).await.map_err(unavailable)?;
         let known = KnownFaults::of(&query.record);
         if self.is_watched {
             note_lost_parts(&query.record, &mut reading);
@@ -87,7 +88,7 @@ impl SensorQuery {
     /// The event logs of a host's BMC.
     pub async fn log(&self, caller: &Caller, host: &str) -> Result<site::BmcLog, OpError> {
         let query = self.begin(caller, host).await?;
-        let log = self.bmc.log(&query.record.host.bmc, &query.pace).await.map_err(unavailable)?;
+        let log = self.bmc.log(&query.login, &query.pace).await.map_err(unavailable)?;
         let shown = |LogEntry { created, log, id, severity, message, .. }| site::BmcLogEntry {
             created,
             log,
@@ -101,12 +102,11 @@ impl SensorQuery {
     async fn begin(&self, caller: &Caller, host: &str) -> Result<Admitted<'_>, OpError> {
         caller.require(Permission::Read)?;
         let record = cached_host(&*self.store.cached().await?, host)?;
-        if let Some(doubt) = bmc_identity::doubt(&record, &record.host.id) {
-            return Err(OpError::FailedPrecondition(format!("the BMC may be another machine's: {doubt}")));
-        }
+        let in_doubt = |doubt| OpError::FailedPrecondition(format!("the BMC may be another machine's: {doubt}"));
+        let login = bmc_identity::login(&record, &record.host.id).map_err(in_doubt)?.clone();
         let busy = |_| OpError::Unavailable(format!("{MAX_REQUESTS} BMCs are being read for others: try again"));
         let pace = pace(&self.store, &record.host.id, LIMIT);
-        Ok(Admitted { record, pace, _room: self.room.try_acquire().map_err(busy)? })
+        Ok(Admitted { record, login, pace, _room: self.room.try_acquire().map_err(busy)? })
     }
 }
 

@@ -199,8 +199,9 @@ impl SensorWatch {
             let Some(record) = site.host(&next.host) else { continue };
             turns.begin(pass);
             let layout = turns.layout.clone();
-            let permit = match check_bmc(&record).and_then(|()| admit(&self.site, site, &record)) {
-                Ok(permit) => permit,
+            let admitted = check_bmc(&record).and_then(|login| Ok((login.clone(), admit(&self.site, site, &record)?)));
+            let (login, permit) = match admitted {
+                Ok(admitted) => admitted,
                 Err(obstacle) => {
                     self.end(next, nothing_read(&obstacle)).await?;
                     continue;
@@ -210,11 +211,10 @@ impl SensorWatch {
             let pace = pace(&self.writer.store, &next.host, limits.time);
             let reading = async move {
                 let _permit = permit;
-                let access = &record.host.bmc;
                 let read = if pass == Pass::Quick {
-                    bmc.quick(access, layout, &pace).await
+                    bmc.quick(&login, layout, &pace).await
                 } else {
-                    bmc.full(access, &pace).await
+                    bmc.full(&login, &pace).await
                 };
                 read.unwrap_or_else(|error| nothing_read(&error))
             };

@@ -6,9 +6,12 @@ use fleet::{
     hardware::{FirmwareTarget, Installed},
 };
 
-use crate::firmware::{
-    Catalogue, UpdateMethod,
-    target::{self, short},
+use crate::{
+    bmc_identity::{Doubt, login},
+    firmware::{
+        Catalogue, UpdateMethod,
+        target::{self, short},
+    },
 };
 
 const IMAGE: &str = "image";
@@ -19,6 +22,15 @@ pub(super) struct Survey {
     pub(super) installed: Vec<Installed>,
     /// What the catalogue does not cover, or the BMCs do not list.
     pub(super) faults: Vec<String>,
+}
+
+/// Why a host was not surveyed.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum SurveyError {
+    #[error("a BMC may be another machine's: {0}")]
+    Doubt(Box<Doubt>),
+    #[error(transparent)]
+    Bmc(#[from] BmcError),
 }
 
 fn installed(model: &str, version: &str, target: FirmwareTarget) -> Installed {
@@ -33,20 +45,23 @@ fn installed(model: &str, version: &str, target: FirmwareTarget) -> Installed {
 }
 
 impl Survey {
-    /// Fails if a BMC does not answer.
+    /// Fails if a BMC is in doubt, or does not answer.
     pub(super) async fn of(
         bmc: &dyn BmcClient,
         record: &HostRecord,
         catalogue: &Catalogue,
         dpu_image: Option<&str>,
-    ) -> Result<Self, BmcError> {
+    ) -> Result<Self, SurveyError> {
+        let of_host = login(record, &record.host.id).map_err(SurveyError::Doubt)?;
+        let of_dpus: Result<Vec<_>, _> = record.dpus.iter().map(|dpu| login(record, &dpu.id)).collect();
+        let of_dpus = of_dpus.map_err(SurveyError::Doubt)?;
         let mut survey = Self::default();
-        if !catalogue.hosts.is_empty() && !record.host.bmc.url.is_empty() {
-            survey.host(bmc, &record.host.bmc, catalogue).await?;
+        if !catalogue.hosts.is_empty() && !of_host.url.is_empty() {
+            survey.host(bmc, of_host, catalogue).await?;
         }
-        for dpu in record.dpus.iter().filter(|dpu| !dpu.bmc.url.is_empty()) {
-            if !catalogue.dpus.is_empty() || dpu_image.is_some() {
-                survey.dpu(bmc, &dpu.bmc, catalogue, dpu_image).await?;
+        for of_dpu in of_dpus {
+            if !of_dpu.url.is_empty() && (!catalogue.dpus.is_empty() || dpu_image.is_some()) {
+                survey.dpu(bmc, of_dpu, catalogue, dpu_image).await?;
             }
         }
         survey.installed.sort();

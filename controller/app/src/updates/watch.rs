@@ -26,7 +26,6 @@ use super::{
     survey::Survey,
 };
 use crate::{
-    bmc_identity,
     change::ChangeContext,
     driver::{Driver, Needs, PassError, Schedule},
     facts,
@@ -179,7 +178,6 @@ impl UpdateWatch {
         let dpu_image = self.settings.dpu_image.clone();
         Some(async move {
             let _permit = permit;
-            check_identities(&record)?;
             let survey = Survey::of(&*bmc, &record, &catalogue, dpu_image.as_deref());
             match tokio::time::timeout(SURVEY_TIME_LIMIT, survey).await {
                 Ok(result) => result.map_err(|error| error.to_string()),
@@ -300,17 +298,6 @@ impl UpdateWatch {
         }
         tx.commit().await
     }
-}
-
-/// Fails if the BMC of the host, or that of one of its DPUs, may belong to another machine.
-fn check_identities(record: &HostRecord) -> Result<(), String> {
-    let dpus = record.dpus.iter().map(|dpu| &dpu.id);
-    for machine in std::iter::once(&record.host.id).chain(dpus) {
-        if let Some(doubt) = bmc_identity::doubt(record, machine) {
-            return Err(format!("a BMC may be another machine's: {doubt}"));
-        }
-    }
-    Ok(())
 }
 
 /// Counts the hosts whose deletion can leave a stop.

@@ -106,8 +106,10 @@ async fn a_bmc_in_doubt_supplies_no_facts_and_keeps_its_factory_password() {
     assert!(!findings.iter().any(|finding| finding.name.starts_with("bmc.")), "{findings:?}");
 
     let operators = controller::SiteService::of(&rack.site.app).asking(rack.reconciler.bmc_query());
+    let requests = other.requests();
     let asked = operators.get_host_bmcs(Request::new(HostBmcsRequest { host: "host-1".into(), ask: true })).await;
     assert!(asked.unwrap().into_inner().bmcs[0].fault.contains("shows serial SN2"));
+    assert_eq!(other.requests(), requests, "a BMC in doubt gets no password");
     assert_eq!((other.password().as_str(), other.changes()), ("calvin", vec![]));
 }
 

@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use bmc::{Access as Bmc, BmcClient};
+use bmc::BmcClient;
 use fleet::{Finding, FindingId, HostRecord};
 use proto::MachineId;
 use serde_json::Value;
@@ -14,7 +14,7 @@ use super::{
     answers::{BmcReader, KnownMachine},
     question::Question,
 };
-use crate::{bmc_identity::doubt, firmware::FirmwareUpdates};
+use crate::{bmc_identity::login, firmware::FirmwareUpdates};
 
 /// Reads from BMCs for people.
 #[derive(Clone)]
@@ -51,10 +51,12 @@ impl BmcQuery {
         let host = (&record.host.id, &record.host.bmc, true);
         let machines = [host].into_iter().chain(record.dpus.iter().map(|dpu| (&dpu.id, &dpu.bmc, false)));
         let mut asked = JoinSet::new();
-        for (id, access, is_host) in machines.filter(|(_, bmc, _)| !bmc.url.is_empty()) {
-            let (bmc_query, record, id, access) = (self.clone(), Arc::clone(&record), id.clone(), access.clone());
+        for (id, _, is_host) in machines.filter(|(_, bmc, _)| !bmc.url.is_empty()) {
+            let bmc_query = self.clone();
+            let record = Arc::clone(&record);
+            let id = id.clone();
             asked.spawn(async move {
-                let found = bmc_query.ask_one(&record, &id, &access, is_host).await;
+                let found = bmc_query.ask_one(&record, &id, is_host).await;
                 (id, found)
             });
         }
@@ -63,10 +65,14 @@ impl BmcQuery {
 
     /// Reads a host's power, model and BMC firmware. A BMC that does not tell the power is asked nothing more.
     pub async fn overview(&self, record: &HostRecord) -> BmcOverview {
-        if let Some(doubt) = doubt(record, &record.host.id) {
-            return BmcOverview { at: Timestamp::now(), fault: doubt.to_string(), ..BmcOverview::default() };
-        }
-        let (mut faults, mut failed, access) = (Vec::new(), Vec::new(), &record.host.bmc);
+        let access = match login(record, &record.host.id) {
+            Ok(access) => access,
+            Err(doubt) => {
+                return BmcOverview { at: Timestamp::now(), fault: doubt.to_string(), ..BmcOverview::default() };
+            }
+        };
+        let mut faults = Vec::new();
+        let mut failed = Vec::new();
         let mut reader = BmcReader {
             bmc: self.bmc.as_ref(),
             access,
@@ -88,13 +94,13 @@ impl BmcQuery {
         overview
     }
 
-    async fn ask_one(&self, record: &HostRecord, id: &MachineId, access: &Bmc, is_host: bool) -> Vec<Finding> {
-        let doubt = doubt(record, id).map(|doubt| doubt.to_string());
-        // Any other request would replace a factory password.
-        if doubt.is_some() && self.bmc.has_lost_login(access).await == Ok(true) {
-            return vec![Finding::new(FindingId::BMC_FAULT, doubt, Timestamp::now())];
-        }
-        let (mut faults, mut failed) = (Vec::from_iter(doubt), Vec::new());
+    async fn ask_one(&self, record: &HostRecord, id: &MachineId, is_host: bool) -> Vec<Finding> {
+        let access = match login(record, id) {
+            Ok(access) => access,
+            Err(doubt) => return vec![Finding::new(FindingId::BMC_FAULT, doubt.to_string(), Timestamp::now())],
+        };
+        let mut faults = Vec::new();
+        let mut failed = Vec::new();
         let mut interview = BmcReader {
             bmc: self.bmc.as_ref(),
             access,

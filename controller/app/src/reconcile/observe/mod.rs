@@ -152,11 +152,14 @@ impl Questions {
         let mut faults: BTreeMap<MachineId, Vec<String>> = BTreeMap::new();
         let mut failures = Vec::new();
         for question in &self.0 {
-            for (machine, access) in bmcs(record, *question) {
-                if let Some(doubt) = doubt(record, machine) {
-                    faults.insert(machine.clone(), vec![doubt.to_string()]);
-                    continue;
-                }
+            for (machine, _) in bmcs(record, *question) {
+                let access = match bmc_identity::login(record, machine) {
+                    Ok(access) => access,
+                    Err(doubt) => {
+                        faults.insert(machine.clone(), vec![doubt.to_string()]);
+                        continue;
+                    }
+                };
                 let (known, entered) = (findings_of(record, machine), record.life.entered_by(machine));
                 let mut failed = Vec::new();
                 let mut reader = BmcReader {
