@@ -58,7 +58,12 @@ impl KnownFault {
         if self.waiver.is_some() && self.fault.message != fault.message {
             return Self::new(fault, now);
         }
-        Self { quiet_since: None, ..self.clone() }
+        let mut again = Self { quiet_since: None, ..self.clone() };
+        // Another part may sit in that place by now, but a quick pass does not read the serial number.
+        if !fault.location.is_empty() {
+            again.fault.location = fault.location;
+        }
+        again
     }
 
     /// Returns it after a pass that has not found it, or `None` if it has ended.
@@ -189,10 +194,11 @@ impl KnownFaults {
     #[must_use]
     pub fn shown(&self, fault: &Fault) -> HardwareFault {
         let known = self.same_as(fault);
+        let of_bmc = fault.message_with_location();
         let message = match known.and_then(KnownFault::remark) {
-            Some(remark) if fault.message.is_empty() => remark,
-            Some(remark) => format!("{}; {remark}", fault.message),
-            None => fault.message.clone(),
+            Some(remark) if of_bmc.is_empty() => remark,
+            Some(remark) => format!("{of_bmc}; {remark}"),
+            None => of_bmc,
         };
         HardwareFault {
             class: fault.class.name().to_owned(),
