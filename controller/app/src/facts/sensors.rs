@@ -3,7 +3,7 @@
 use bmc::sensors::FaultClass;
 use fleet::{FindingId, HostRecord, hardware::KnownFaults};
 
-use crate::{bmc_identity, bmc_keys::machines_of};
+use crate::{bmc_identity, bmc_keys::machines_of, findings::BootReading};
 
 pub(super) fn sensors(record: &HostRecord, site: &rules::Site) -> rules::Sensors {
     // What was stored before the site turned the driver off counts for nothing.
@@ -39,12 +39,14 @@ fn stored(record: &HostRecord) -> rules::Sensors {
         leak_at: oldest(FaultClass::Leak),
         critical_at: oldest(FaultClass::Critical),
         warning_at: oldest(FaultClass::Warning),
+        unread_boot_at: BootReading::unread_boot(record).map(types::Timestamp::micros),
         ..rules::Sensors::default()
     };
     for known in faults.all().iter().filter(|known| known.waiver.is_none()) {
-        let reason = if known.is_ignored { rules::Sensors::IGNORED } else { known.fault.message.as_str() };
+        let reason =
+            if known.is_ignored { rules::Sensors::IGNORED.to_owned() } else { known.fault.message_with_location() };
         if !reason.is_empty() {
-            sensors.reasons.entry(known.fault.part.clone()).or_insert_with(|| reason.to_owned());
+            sensors.reasons.entry(known.fault.part.clone()).or_insert(reason);
         }
     }
     if let Some(unread) = record.finding(&record.host.id, FindingId::SENSORS_UNREAD) {

@@ -3,6 +3,7 @@
 
 mod decommission;
 mod rollout;
+mod sensors;
 mod servers;
 
 use attestation::Challenged;
@@ -10,6 +11,7 @@ use fleet::{HostRecord, TypedFinding};
 
 pub(crate) use decommission::{DHCP_REPORTS, DhcpReport, DhcpReports, FACTORY_RESET, is_factory_reset};
 pub(crate) use rollout::{DatedMark, Given, Reached};
+pub(crate) use sensors::BootReading;
 pub(crate) use servers::{KeyedRequest, OPERATOR_STOP};
 
 /// The challenge that the host's next quote has to answer, whatever comes of that.

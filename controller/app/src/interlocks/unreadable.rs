@@ -106,6 +106,7 @@ const HOST_FINDINGS: &[(&dyn Key, Repair)] = &[
     (&KnownFaults::FINDING, READ_AGAIN),
     (&hardware::KnownDetectors::FINDING, READ_AGAIN),
     (&hardware::KnownParts::FINDING, READ_AGAIN),
+    (&findings::BootReading::FINDING, READ_AGAIN),
     (&hardware::MissingParts::FINDING, Repair::Discard("no part counts as missing: check the machine before")),
     (&hardware::Standing::FINDING, READ_AGAIN),
     (&hardware::Standing::EXCUSED, Repair::Discard("the host's failed updates stop other updates again")),

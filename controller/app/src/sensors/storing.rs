@@ -11,7 +11,10 @@ use store::{Author, DirtyHosts, Store, StoreError};
 use types::Timestamp;
 
 use super::account::Coverage;
-use crate::change::{Change, ChangeContext};
+use crate::{
+    change::{Change, ChangeContext},
+    findings::BootReading,
+};
 
 /// Faults that one audit event names.
 const MAX_NAMED: usize = 5;
@@ -80,6 +83,13 @@ impl FaultWriter {
         }
         let Some(mut tx) = self.begin(record, None).await? else { return Ok(()) };
         tx.put_finding(&record.host.id, &KnownParts::FINDING.finding(&after, Timestamp::now())).await?;
+        tx.commit().await
+    }
+
+    /// Notes that a host's parts have been read after a boot.
+    pub(super) async fn boot_reading(&self, record: &HostRecord, reading: &BootReading) -> Result<(), StoreError> {
+        let Some(mut tx) = self.begin(record, None).await? else { return Ok(()) };
+        tx.put_finding(&record.host.id, &BootReading::FINDING.finding(reading, Timestamp::now())).await?;
         tx.commit().await
     }
 

@@ -44,6 +44,8 @@ pub(super) struct Turns {
     calm_passes: u32,
     /// An operator has last asked for a retry at this time.
     retried_at: Option<Timestamp>,
+    /// A full pass was made due for the boot at this time.
+    followed_boot: Option<Timestamp>,
     pub(super) account: Account,
     /// The last full pass has found parts missing, which count only if the next one does so too.
     pub(super) suspects_loss: bool,
@@ -68,6 +70,7 @@ impl Turns {
             is_silent: false,
             calm_passes: SEARCH_PASSES + u32::try_from(digest(name) % u64::from(SEARCH_PASSES)).unwrap_or_default(),
             retried_at: None,
+            followed_boot: None,
             account: Account::default(),
             suspects_loss: false,
         }
@@ -98,7 +101,9 @@ impl Turns {
         self.account.note(Pass::Quick, reading, Timestamp::now());
         self.calm_passes = if reading.is_complete() { self.calm_passes.wrapping_add(1) } else { 0 };
         if reading.layout.is_some() || !self.knows_detectors() {
-            self.layout.clone_from(&reading.layout);
+            // A full pass that has ended meanwhile may have found more.
+            let before = std::mem::replace(&mut self.layout, reading.layout.clone());
+            self.add_leak_sensors_of(before.as_ref());
         }
         let is_time_to_search = self.calm_passes < SEARCH_PASSES || self.calm_passes.is_multiple_of(SEARCH_PASSES);
         if is_time_to_search && !self.knows_detectors() {
@@ -120,6 +125,8 @@ impl Turns {
         // A full pass has more time for its search.
         if reading.is_complete() || !self.knows_detectors() {
             self.layout.clone_from(&reading.layout);
+        } else {
+            self.add_leak_sensors_of(reading.layout.as_ref());
         }
         let soon = settings.full_interval().min(settings.interval() * QUICK_PER_FULL);
         let pause = match outlook {
@@ -150,10 +157,29 @@ impl Turns {
         }
     }
 
+    /// Has all parts read once for each boot after which they have not been read.
+    pub(super) fn follow_boot(&mut self, unread_boot: Option<Timestamp>, now: Instant) {
+        if unread_boot.is_some() && self.followed_boot != unread_boot {
+            self.followed_boot = unread_boot;
+            self.hasten_full(now);
+        }
+    }
+
+    /// Has the next full pass begin after this time at the latest.
+    pub(super) fn repeat_full_within(&mut self, pause: Duration, now: Instant) {
+        self.full_at = self.full_at.map(|at| at.min(now + pause));
+    }
+
     /// Makes a full pass due now, or as soon as the running one has ended.
     pub(super) fn hasten_full(&mut self, now: Instant) {
         self.full_at = self.full_at.map(|at| at.min(now));
         self.is_outdated = true;
+    }
+
+    fn add_leak_sensors_of(&mut self, other: Option<&Layout>) {
+        if let (Some(layout), Some(other)) = (&mut self.layout, other) {
+            layout.add_leak_sensors_of(other);
+        }
     }
 
     fn knows_detectors(&self) -> bool {

@@ -29,6 +29,7 @@ use super::{
 use crate::{
     driver::{Driver, Needs, PassError, Schedule},
     facts,
+    findings::BootReading,
     site::Site,
 };
 
@@ -72,6 +73,8 @@ struct HostPass {
     due: Instant,
     /// It is a full pass that follows a change.
     is_urgent: bool,
+    /// The host had last booted at this time when the pass began.
+    boot: Timestamp,
 }
 
 /// Reads each host's BMC in turn, and stores the faults that begin and end.
@@ -147,6 +150,7 @@ impl SensorWatch {
             let faults = KnownFaults::of(record);
             let mut turns = former.remove(id).unwrap_or_else(|| Turns::new(&record.host.name, &self.settings, now));
             turns.follow_retry(record.finding(id, FindingId::BMC_RETRY).map(|retry| retry.at), now);
+            turns.follow_boot(BootReading::unread_boot(record), now);
             self.turns.insert(id.clone(), turns);
             for class in FaultClass::ALL.into_iter().filter(|class| faults.has_counting(*class)) {
                 *hosts.entry(class.name()).or_default() += 1;
@@ -172,6 +176,7 @@ impl SensorWatch {
                     pass,
                     due,
                     is_urgent: pass == Pass::Full && turns.is_outdated,
+                    boot: Timestamp::default(),
                 });
             }
         }
@@ -191,13 +196,14 @@ impl SensorWatch {
             let delay = waiting.first().map(|first| now - first.due).unwrap_or_default();
             self.count(|figures| figures.delay = delay);
         }
-        for next in waiting {
+        for mut next in waiting {
             if room == 0 {
                 break;
             }
             let Some(turns) = self.turns.get_mut(&next.host) else { continue };
             let Some(record) = site.host(&next.host) else { continue };
             turns.begin(pass);
+            next.boot = BootReading::last_boot(&record);
             let layout = turns.layout.clone();
             let admitted = check_bmc(&record).and_then(|login| Ok((login.clone(), admit(&self.site, site, &record)?)));
             let (login, permit) = match admitted {
@@ -239,7 +245,7 @@ impl SensorWatch {
 
     /// Sets the host's next turn before anything is stored, so that a failure of the database does not end its watch.
     async fn end(&mut self, ended: HostPass, mut reading: Reading) -> Result<(), StoreError> {
-        let HostPass { host, pass, due, .. } = ended;
+        let HostPass { host, pass, due, boot, .. } = ended;
         let now = types::steady_now();
         let Some(record) = self.writer.store.cached_now().and_then(|site| site.host(&host)) else {
             // If the host still exists, the next list gives it new turns.
@@ -273,6 +279,18 @@ impl SensorWatch {
         if lacks_detectors {
             turns.search_again();
         }
+        let mut boot_reading = None;
+        if pass == Pass::Full {
+            if !turns.suspects_loss && missing_detectors(&record, &detectors).is_empty() {
+                boot_reading = reading_after_boot(&record, boot, &reading);
+            }
+            // A BMC needs a while after a boot, so the pauses begin short, and double.
+            if boot_reading.is_none()
+                && let Some(unread_boot) = BootReading::unread_boot(&record)
+            {
+                turns.repeat_full_within(Timestamp::now().since(unread_boot).max(self.settings.interval()), now);
+            }
+        }
         let coverage = if is_leaving(&self.site, &record) { Coverage::Read } else { turns.account.coverage() };
         self.turns.insert(host.clone(), turns);
 
@@ -281,6 +299,7 @@ impl SensorWatch {
             let is_stored = self.writer.faults(&record, &before, &after).await?;
             if !is_stored && let Some(turns) = self.turns.get_mut(&host) {
                 turns.hasten_full(now);
+                boot_reading = None;
             }
             self.list_at = now;
         }
@@ -288,6 +307,10 @@ impl SensorWatch {
             self.writer.parts(&record, &reading).await?;
         }
         self.writer.detectors(&record, &detectors).await?;
+        // This lets the host go to a tenant, so it follows the faults.
+        if let Some(boot_reading) = boot_reading {
+            self.writer.boot_reading(&record, &boot_reading).await?;
+        }
         self.writer.coverage(&record, coverage).await
     }
 
@@ -324,9 +347,19 @@ fn nothing_read(why: &dyn Display) -> Reading {
     reading
 }
 
+/// Returns what a full pass has to store as the reading after a boot. A stored value that cannot be read is not replaced.
+fn reading_after_boot(record: &HostRecord, boot: Timestamp, reading: &Reading) -> Option<BootReading> {
+    let former = BootReading::FINDING.read(record).ok()?.map(|found| found.value);
+    BootReading::after(former.as_ref(), boot, reading)
+}
+
+fn missing_detectors(record: &HostRecord, shown: &KnownDetectors) -> Vec<String> {
+    KnownDetectors::FINDING.read_or_default(record).unwrap_or_default().missing_from(shown)
+}
+
 /// Makes a reading incomplete that lacks leak detectors which the host has had. Returns whether it has done so.
 pub(super) fn note_missing_detectors(record: &HostRecord, shown: &KnownDetectors, reading: &mut Reading) -> bool {
-    let missing = KnownDetectors::FINDING.read_or_default(record).unwrap_or_default().missing_from(shown);
+    let missing = missing_detectors(record, shown);
     if missing.is_empty() || reading.parts.is_empty() {
         return false;
     }

@@ -11,6 +11,7 @@ use rules::{Purpose, RuleSet};
 use types::Timestamp;
 
 use crate::{
+    findings::BootReading,
     firmware::{reboot, trials},
     rule_packs::{Availability, RuleQueries},
     site::Site,
@@ -31,6 +32,8 @@ enum Lack {
     Bundle(String),
     /// The versions have not been read since the last boot, before which somebody may have flashed the host.
     Reading,
+    /// The health of the parts that could be read before has not been read since the last boot.
+    Sensors,
     /// No tenant could get the host, for this reason.
     Health(String),
 }
@@ -44,6 +47,7 @@ impl Lack {
                 format!("the approval of the bundle with PCR 0 {pcr0:.12}, which `sitectl host bundle {host}` prints")
             }
             Self::Reading => "its BMCs to be read".to_owned(),
+            Self::Sensors => format!("the health of its parts to be read: see `sitectl host sensors {host}`"),
             Self::Health(reason) => format!("the host to be fit for a tenant: {reason}"),
         }
     }
@@ -92,8 +96,8 @@ impl Proofs {
         if is_overdue(record, &rules) {
             match lack {
                 // The host has booted with files that are proven, so its trouble is its own.
-                Lack::Health(_) if firsts.is_empty() => return standing.trials.clear(),
-                Lack::Health(_) => standing.failed.extend(firsts),
+                Lack::Sensors | Lack::Health(_) if firsts.is_empty() => return standing.trials.clear(),
+                Lack::Sensors | Lack::Health(_) => standing.failed.extend(firsts),
                 Lack::Bundle(_) => {}
                 Lack::Reading if standing.fault.is_empty() => {}
                 Lack::Restart | Lack::Boot | Lack::Reading => fail(standing),
@@ -124,12 +128,20 @@ impl Proofs {
         if !is_read_since_boot(record, standing) {
             return Some(Lack::Reading);
         }
+        if sensors_withhold(site) && BootReading::unread_boot(record).is_some() {
+            return Some(Lack::Sensors);
+        }
         match self.queries.availability(record, false) {
             Availability::Free => None,
             Availability::Unallocatable(blocker) => Some(Lack::Health(blocker.cause())),
             Availability::Busy(_) => Some(Lack::Health(format!("it is busy in {}", record.life.state))),
         }
     }
+}
+
+/// Returns true if the controller reads sensors, and their faults keep tenants off.
+fn sensors_withhold(site: &rules::Site) -> bool {
+    site.sensors && site.hardware_health.known().is_none_or(|mode| *mode != rules::HardwareHealth::MonitorOnly)
 }
 
 /// Returns what [`Standing::read_after_boot`] is for a survey that begins now.

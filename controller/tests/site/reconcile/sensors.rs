@@ -271,3 +271,37 @@ async fn a_lost_fan_is_critical_until_it_is_replaced_waived_or_accepted() {
         watched.until_host(n, |record| KnownFaults::of(record).all().is_empty()).await;
     }
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_boot_is_read_once_all_that_was_readable_before_has_been_read_again() {
+    const POWER: &str = "/redfish/v1/Chassis/Tray/Power";
+    let mut watched = Watched::start().await;
+    let switches = rules::Site { sensors: true, ..bare_site() };
+    let is_read = |record: &fleet::HostRecord| {
+        app::facts::snapshot(record, &switches, types::Timestamp::now()).sensors.unread_boot_at.is_none()
+    };
+    let boot = async |watched: &Watched| {
+        let at = types::Timestamp::now();
+        let event = fleet::Event { kind: fleet::EventKind::Rebooted, at, arguments: Default::default() };
+        watched.site.write(async |tx| tx.put_event(&host(1), &event).await.unwrap()).await;
+        assert!(!is_read(&watched.site.record(1).await));
+    };
+
+    // The fault that a boot has brought is stored before the host counts as read.
+    watched.site.vendor_of(1).set_drive_failing(true);
+    boot(&watched).await;
+    watched.until_host(1, is_read).await;
+    assert!(!KnownFaults::of(&watched.site.record(1).await).all().is_empty());
+
+    // A resource that has never been readable holds nothing.
+    watched.site.vendor_of(1).add("/redfish/v1/Chassis/Tray", &json!({ "Power": { "@odata.id": POWER } }));
+    watched.site.vendor_of(1).add(POWER, &json!({}));
+    watched.site.vendor_of(1).set_faults(|faults| faults.garbled = Some("/Power".into()));
+    boot(&watched).await;
+    watched.until_host(1, is_read).await;
+
+    watched.site.vendor_of(1).set_faults(|faults| faults.garbled = Some("/Thermal".into()));
+    boot(&watched).await;
+    watched.passes(4, true).await;
+    assert!(!is_read(&watched.site.record(1).await));
+}

@@ -35,6 +35,8 @@ area! {
         warning_at: Option<Micros>,
         /// Since when no pass has read its BMC completely.
         unread_at: Option<Micros>,
+        /// When the host last booted, if its parts have not been read since.
+        unread_boot_at: Option<Micros>,
         /// The BMC's reasons, by part.
         reasons: BTreeMap<String, String>,
     }
@@ -48,6 +50,8 @@ area! {
             warning_age: Age(optional) = age(s.now, s.sensors.warning_at) => Age of warning_at,
             /// Time for which its BMC was not read completely; absent for less than five passes.
             unread_age: Age(optional) = age(s.now, s.sensors.unread_at) => Age of unread_at,
+            /// Time since its last boot, until a full pass has read its parts and leak detectors again; then absent.
+            unread_boot_age: Age(optional) = age(s.now, s.sensors.unread_boot_at) => Age of unread_boot_at,
     }
 }
 
