@@ -72,7 +72,9 @@ async fn a_recovery_names_what_it_would_open_and_an_operator_closes_that_first()
 
     dry_run_with(&site, "(db) of acme: the public address 203.0.113.1").await?;
     dry_run_with(&site, "(router) of acme: packets with a foreign source address").await?;
-    let said = dry_run_with(&site, "(web) of acme: the public address 203.0.113.2").await?;
+    dry_run_with(&site, "(web) of acme: the public address 203.0.113.2").await?;
+    // The site reserves a reported address a moment after it has noted the report.
+    let said = dry_run_with(&site, "acme has taken public address 203.0.113.2").await?;
     let (opened, cut) = said.split_once("What would be cut").unwrap_or_default();
     for line in [
         "(web) of acme: ingress: traffic such as tcp/22 from",
