@@ -178,8 +178,8 @@ async fn a_changed_key_waits_for_an_operator_also_after_a_restore() {
     assert_eq!(site.front.handshakes(), 0);
 
     site.sitectl(&command, 0).await;
-    eventually("the BMC to be read", async || site.front.handshakes() > 0).await;
-    assert!(!fault(&daemon).await.contains(CHANGED));
+    eventually("the BMC to be read", async || !fault(&daemon).await.contains(CHANGED)).await;
+    assert!(site.front.handshakes() > 0);
     let events = site.sitectl("events --host host-1 --output json", 0).await;
     assert!(events.contains(&format!("{second}, instead of {first}")), "{events}");
     daemon.stop().await;
@@ -203,7 +203,7 @@ async fn a_site_that_exists_is_only_warned_until_it_opts_in() {
     daemon.stop().await;
 
     let daemon = site.start("[bmc]\nenforce_keys = true").await;
-    eventually("the key to be refused", async || fault(&daemon).await.contains(CHANGED)).await;
+    assert!(fault(&daemon).await.contains(CHANGED));
     daemon.stop().await;
 }
 

@@ -242,8 +242,8 @@ async fn needs_postgres_a_standby_trusts_only_the_bmc_keys_of_its_predecessor() 
     assert!(fault.contains(CHANGED), "{fault}");
     assert_eq!((key.trusted, front.handshakes()), (first.trusted, 0));
     standby.sitectl(&format!("bmc accept-key host-1 --fingerprint {}", key.presented)).await;
-    eventually("the BMC to be read", async || front.handshakes() > 0).await;
-    assert!(!read_bmc(&standby).await.0.contains(CHANGED));
+    eventually("the BMC to be read", async || !read_bmc(&standby).await.0.contains(CHANGED)).await;
+    assert!(front.handshakes() > 0);
 }
 
 #[tokio::test]

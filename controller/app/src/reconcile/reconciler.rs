@@ -78,7 +78,11 @@ impl Reconciler {
     #[must_use]
     pub fn bmc_query(&self) -> BmcQuery {
         let context = &self.worker.context;
-        BmcQuery { bmc: Arc::clone(&context.bmc), firmware: Arc::clone(&context.firmware) }
+        BmcQuery {
+            store: context.store.clone(),
+            bmc: Arc::clone(&context.bmc),
+            firmware: Arc::clone(&context.firmware),
+        }
     }
 
     /// Firmware updates, whose catalogue can be replaced.

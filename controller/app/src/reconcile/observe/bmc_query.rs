@@ -1,5 +1,5 @@
-//! Reads everything that a host's BMCs report, for people. Nothing of it is stored: facts for rules are read by the
-//! host's evaluation, in order with its actions.
+//! Reads everything that a host's BMCs report, for people. Only which machine a BMC in doubt has is stored: facts for
+//! rules are read by the host's evaluation, in order with its actions.
 
 use std::sync::Arc;
 
@@ -7,6 +7,7 @@ use bmc::BmcClient;
 use fleet::{Finding, FindingId, HostRecord};
 use proto::MachineId;
 use serde_json::Value;
+use store::Store;
 use tokio::task::JoinSet;
 use types::Timestamp;
 
@@ -14,11 +15,15 @@ use super::{
     answers::{BmcReader, KnownMachine},
     question::Question,
 };
-use crate::{bmc_identity::login, firmware::FirmwareUpdates};
+use crate::{
+    bmc_identity::{login, verify},
+    firmware::FirmwareUpdates,
+};
 
 /// Reads from BMCs for people.
 #[derive(Clone)]
 pub struct BmcQuery {
+    pub(in crate::reconcile) store: Store,
     pub(in crate::reconcile) bmc: Arc<dyn BmcClient>,
     pub(in crate::reconcile) firmware: Arc<FirmwareUpdates>,
 }
@@ -47,7 +52,7 @@ impl BmcQuery {
 
     /// What each BMC reports now, by machine, with the reasons for what is missing.
     pub async fn ask(&self, record: &HostRecord) -> Vec<(MachineId, Vec<Finding>)> {
-        let record = Arc::new(record.clone());
+        let record = Box::pin(self.with_doubts_checked(record)).await;
         let host = (&record.host.id, &record.host.bmc, true);
         let machines = [host].into_iter().chain(record.dpus.iter().map(|dpu| (&dpu.id, &dpu.bmc, false)));
         let mut asked = JoinSet::new();
@@ -61,6 +66,21 @@ impl BmcQuery {
             });
         }
         asked.join_all().await
+    }
+
+    /// Asks each BMC in doubt which machine it has, if that is due, and returns the host as it is afterwards. A site
+    /// without sensors would otherwise do that only before its next action there.
+    async fn with_doubts_checked(&self, record: &HostRecord) -> Arc<HostRecord> {
+        let in_doubt = Vec::from_iter(record.machines().filter(|machine| login(record, machine).is_err()).cloned());
+        if !in_doubt.is_empty() {
+            if let Err(error) = verify(&self.store, self.bmc.as_ref(), record, &in_doubt).await {
+                tracing::warn!(host = %record.host.name, %error, "the reading of a BMC in doubt was not stored");
+            }
+            if let Some(current) = self.store.cached_now().and_then(|site| site.host(&record.host.id)) {
+                return current;
+            }
+        }
+        Arc::new(record.clone())
     }
 
     /// Reads a host's power, model and BMC firmware. A BMC that does not tell the power is asked nothing more.
