@@ -23,4 +23,4 @@ pub(crate) use changes::{accept, consent_to_move, note_description, note_new_key
 pub(crate) use moves::{GivenPasswords, carry_keys, move_warnings, withhold_passwords};
 pub(crate) use notes::{DOUBT, IDENTITY};
 pub(crate) use reading::verify;
-pub(crate) use standing::{Doubt, doubt, is_due, is_known_by, login};
+pub(crate) use standing::{Doubt, doubt, in_doubt, is_due, is_known_by, login};

@@ -169,6 +169,11 @@ pub(crate) fn doubt(record: &HostRecord, machine: &MachineId) -> Option<Doubt> {
     })
 }
 
+/// Returns the machines of a host whose BMCs are in doubt.
+pub(crate) fn in_doubt(record: &HostRecord) -> Vec<MachineId> {
+    record.machines().filter(|machine| doubt(record, machine).is_some()).cloned().collect()
+}
+
 /// Whether one of these machines has a BMC to be read: at first contact, after a change of its address or key, or again.
 pub(crate) fn is_due(record: &HostRecord, machines: &[MachineId], now: Timestamp) -> bool {
     machines.iter().filter_map(|machine| Standing::of(record, machine)).any(|standing| standing.is_due(now))

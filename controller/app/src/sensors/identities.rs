@@ -4,7 +4,7 @@ use std::{sync::Arc, time::Duration};
 
 use async_trait::async_trait;
 use bmc::BmcClient;
-use fleet::{HostRecord, SiteCache};
+use fleet::SiteCache;
 use futures_util::future::try_join_all;
 use proto::MachineId;
 use store::StoreError;
@@ -44,7 +44,7 @@ impl IdentityWatch {
 
     async fn identify(&self, cache: &SiteCache, host: &MachineId) -> Result<(), StoreError> {
         let Some(record) = cache.host(host) else { return Ok(()) };
-        let machines = in_doubt(&record);
+        let machines = bmc_identity::in_doubt(&record);
         if !bmc_identity::is_due(&record, &machines, Timestamp::now()) {
             return Ok(());
         }
@@ -53,10 +53,6 @@ impl IdentityWatch {
         self.site.dirty().mark(host.clone());
         Ok(())
     }
-}
-
-fn in_doubt(record: &HostRecord) -> Vec<MachineId> {
-    record.machines().filter(|machine| bmc_identity::doubt(record, machine).is_some()).cloned().collect()
 }
 
 #[async_trait]
@@ -76,7 +72,7 @@ impl Driver for IdentityWatch {
             return Ok(());
         }
         let mut records = cache.all();
-        records.retain(|record| !in_doubt(record).is_empty());
+        records.retain(|record| !bmc_identity::in_doubt(record).is_empty());
         records.sort_unstable_by(|one, other| one.host.name.cmp(&other.host.name));
         if records.is_empty() {
             self.settled_revision = revision;

@@ -16,7 +16,7 @@ use super::{
     question::Question,
 };
 use crate::{
-    bmc_identity::{login, verify},
+    bmc_identity::{in_doubt, login, verify},
     firmware::FirmwareUpdates,
 };
 
@@ -71,9 +71,9 @@ impl BmcQuery {
     /// Asks each BMC in doubt which machine it has, if that is due, and returns the host as it is afterwards. A site
     /// without sensors would otherwise do that only before its next action there.
     async fn with_doubts_checked(&self, record: &HostRecord) -> Arc<HostRecord> {
-        let in_doubt = Vec::from_iter(record.machines().filter(|machine| login(record, machine).is_err()).cloned());
-        if !in_doubt.is_empty() {
-            if let Err(error) = verify(&self.store, self.bmc.as_ref(), record, &in_doubt).await {
+        let machines = in_doubt(record);
+        if !machines.is_empty() {
+            if let Err(error) = verify(&self.store, self.bmc.as_ref(), record, &machines).await {
                 tracing::warn!(host = %record.host.name, %error, "the reading of a BMC in doubt was not stored");
             }
             if let Some(current) = self.store.cached_now().and_then(|site| site.host(&record.host.id)) {
