@@ -143,6 +143,17 @@ pub(super) fn check_label_count(count: usize) -> Result<(), DetailedError> {
     }
 }
 
+/// Refuses a request whose `field` has the key of a reserved label.
+pub(super) fn check_unreserved<'a>(
+    field: &str,
+    mut keys: impl Iterator<Item = &'a String>,
+) -> Result<(), DetailedError> {
+    if keys.any(|key| key.starts_with(RESERVED_LABEL_PREFIX)) {
+        return Err(invalid_field(field, format_args!("keys that begin with `{RESERVED_LABEL_PREFIX}` are reserved")));
+    }
+    Ok(())
+}
+
 /// Checks the name, the description and the labels of an instance or a partition.
 pub(super) fn check_metadata(metadata: forge::Metadata) -> Result<forge::Metadata, DetailedError> {
     short_text("metadata.name", &metadata.name)?;

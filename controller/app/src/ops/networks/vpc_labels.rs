@@ -6,9 +6,9 @@ use fleet::Vpc;
 
 use crate::ops::{
     context::Operations,
-    detailed_error::{DetailedError, invalid_field},
+    detailed_error::DetailedError,
     error::OpError,
-    fields::{RESERVED_LABEL_PREFIX, check_label_count, required_text, short_text},
+    fields::{check_label_count, check_unreserved, required_text, short_text},
 };
 
 impl Operations {
@@ -22,14 +22,11 @@ impl Operations {
 /// Returns the labels of a request in the order of their keys, or says what is wrong with one.
 pub(super) fn parse_labels(labels: &HashMap<String, String>) -> Result<BTreeMap<String, String>, DetailedError> {
     check_label_count(labels.len())?;
+    check_unreserved("labels", labels.keys())?;
     let labels = BTreeMap::from_iter(labels.clone());
     for (key, value) in &labels {
         required_text("labels", key)?;
         short_text("labels", value)?;
-        if key.starts_with(RESERVED_LABEL_PREFIX) {
-            let why = format!("keys that begin with `{RESERVED_LABEL_PREFIX}` are the site's");
-            return Err(invalid_field("labels", why));
-        }
     }
     Ok(labels)
 }

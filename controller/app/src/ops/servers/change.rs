@@ -28,7 +28,7 @@ use proto::{
 use super::{
     errors::{with_network_field, with_server_field, within_next_system},
     find::{find_server, no_such_server},
-    labels::{PROTECTED, check_unreserved, set_label},
+    labels::{PROTECTED, set_label},
     request::{resolve_partition, resolve_security_group},
     system::with_system,
     unchanged::check_unchanged,
@@ -38,7 +38,7 @@ use crate::ops::{
     caller::{Caller, Permission},
     context::Operations,
     detailed_error::DetailedError,
-    fields::{check_description, check_label_count, check_version, parse_version, required_text},
+    fields::{check_description, check_label_count, check_unreserved, check_version, parse_version, required_text},
     instances::reserved_labels::ImageLabel,
     tenant_name::{TenantFilter, TenantName},
 };

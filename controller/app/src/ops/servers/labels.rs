@@ -10,11 +10,8 @@ use fleet::Instance;
 use proto::forge;
 use sha2::{Digest as _, Sha256};
 
+use crate::ops::fields::RESERVED_LABEL_PREFIX;
 pub(super) use crate::ops::instances::reserved_labels::{IMAGE_NAME, PROTECTED};
-use crate::ops::{
-    detailed_error::{DetailedError, invalid_field},
-    fields::RESERVED_LABEL_PREFIX,
-};
 
 /// This label holds the name in the request: `web` for the servers `web-1` and `web-2`.
 pub(super) const REQUEST_NAME: &str = Instance::SERVER_LABEL;
@@ -62,15 +59,4 @@ pub(super) fn set_label(labels: &mut Vec<forge::Label>, key: &str, value: &str) 
 
 pub(super) fn is_reserved(key: &str) -> bool {
     key.starts_with(RESERVED_LABEL_PREFIX)
-}
-
-/// Refuses a request whose `field` has a reserved key.
-pub(super) fn check_unreserved<'a>(
-    field: &str,
-    mut keys: impl Iterator<Item = &'a String>,
-) -> Result<(), DetailedError> {
-    if keys.any(|key| is_reserved(key)) {
-        return Err(invalid_field(field, format_args!("keys that begin with `{RESERVED_LABEL_PREFIX}` are reserved")));
-    }
-    Ok(())
 }

@@ -29,15 +29,13 @@ use proto::{
 };
 
 use super::{
-    labels::{
-        BESIDE, GIVEN_NETWORK, PLACEMENT_GROUP, PROTECTED, REQUEST_NAME, SAME, check_unreserved, digest, new_label,
-    },
+    labels::{BESIDE, GIVEN_NETWORK, PLACEMENT_GROUP, PROTECTED, REQUEST_NAME, SAME, digest, new_label},
     system::SystemEditor,
 };
 use crate::ops::{
     caller::Caller,
     detailed_error::{DetailedError, invalid_field},
-    fields::short_text,
+    fields::{check_unreserved, short_text},
     instances::{allocate::MAX_BATCH_SIZE, named_items::unknown},
     tenant_name::{ScopedName, TenantName},
     vacancies::host_type,
