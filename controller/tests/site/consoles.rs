@@ -175,7 +175,8 @@ async fn needs_ipmi_a_tenants_console_ends_with_the_release_and_nobody_else_gets
     let refusal = rig.consoles("").open_instance_detailed(&tenant, id).await.err().unwrap();
     assert!(matches!(refusal.error(), OpError::PermissionDenied(_)), "{refusal}");
 
-    let (mut viewer, mut host) = (consoles.open_instance_detailed(&tenant, id).await.unwrap(), rig.host().await);
+    let mut viewer = consoles.open_instance_detailed(&tenant, id).await.unwrap();
+    let mut host = rig.host().await;
     host.write_all(b"\x1b[2Jtenant's words\r\n").await.unwrap();
     sees(&mut viewer, "\x1b[2Jtenant's words\r\n").await;
     let owner = Role::OfTenant(crate::support::TENANT.into());

@@ -128,7 +128,7 @@ impl Reading {
     fn part_with(&self, fault: &Fault) -> Option<&Part> {
         // A member of a list such as `Thermal` gets another place when one before it goes.
         let resource = fault.path.split('#').next();
-        // Earlier releases have stored the fault of a leak sensor as that of an ordinary one.
+        // A stored fault can name a leak sensor as an ordinary sensor.
         let was_sensor = |part: &Part| part.is_leak_sensor && fault.part == format!("sensor {}", part.name);
         let is_namesake =
             |part: &&Part| part.path.split('#').next() == resource && (part.label() == fault.part || was_sensor(part));

@@ -72,7 +72,8 @@ impl TryFrom<ModelEntry> for ModelTable {
         for changed in entry.lockdown.iter().filter(|it| !it.0.has_values()).map(LockdownPart::part) {
             if !parts.iter().any(|part| changed.is(part)) {
                 let names: Vec<&str> = parts.iter().map(|part| part.name).collect();
-                let (vendor, hint) = (entry.vendor.name(), types::did_you_mean(changed.name, &names));
+                let vendor = entry.vendor.name();
+                let hint = types::did_you_mean(changed.name, &names);
                 return Err(format!("the lockdown of `{vendor}` has no part `{}` at that place{hint}", changed.name));
             }
         }

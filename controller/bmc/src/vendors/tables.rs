@@ -160,7 +160,7 @@ impl<'a> Part<'a> {
         Self { only_restricts: true, ..self.closing(opening) }
     }
 
-    /// Earlier releases have locked hosts without it, and those still count as locked. So it is read only when it is set.
+    /// Has the part read back only when it is set. A host that was locked without it still counts as locked.
     pub(crate) const fn confirmed_when_set(self) -> Self {
         Self { is_confirmed: true, ..self.only_set() }
     }

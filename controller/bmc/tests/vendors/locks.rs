@@ -144,7 +144,7 @@ async fn an_ilo_wants_a_login_from_its_host_with_the_next_lockdown() {
     let redfish = client();
     redfish.set_lockdown(&access, true).await.unwrap();
     restart(&redfish, &access).await;
-    // So an earlier release has left it.
+    // The host is now one that was locked without this part.
     bmc.set_property(MANAGER, PROPERTY, false);
     assert_eq!(redfish.settings(&access, MAC).await.unwrap().lockdown, Some(Lockdown::Enabled));
     redfish.set_lockdown(&access, true).await.unwrap();
