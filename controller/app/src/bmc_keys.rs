@@ -15,7 +15,7 @@ use store::{Author, BmcKey, Store, StoreError};
 use tracing::warn;
 use types::Timestamp;
 
-use crate::bmc_identity::{doubt, note_new_key};
+use crate::bmc_identity::{login, note_new_key};
 
 /// The keys of a site's BMCs, for its Redfish client.
 #[derive(Debug, Clone)]
@@ -167,7 +167,7 @@ impl KeyStore for BmcKeys {
             let record = site.host_of(machine)?;
             // The machine may have another address by now.
             machines_of(&record).find(|(id, _, access)| *id == machine && access.origin().as_deref() == Some(bmc))?;
-            doubt(&record, machine)
+            login(&record, machine).err()
         });
         doubt.map_or(Ok(()), |doubt| Err(doubt.to_string()))
     }

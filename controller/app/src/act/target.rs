@@ -1,6 +1,6 @@
 //! Which machines an action is for, its arguments, and its findings about them. For the other modules of `act`.
 
-use bmc::Access as Bmc;
+use bmc::{Access as Bmc, BmcError};
 use fleet::{Dpu, Finding, FindingId, HostRecord};
 use proto::MachineId;
 use rules::{Action, Area, Argument, FactId};
@@ -8,6 +8,7 @@ use serde_json::Value;
 use types::Timestamp;
 
 use super::ActionError;
+use crate::bmc_identity;
 
 /// One machine that an action is for.
 pub(super) struct Target<'a> {
@@ -18,12 +19,22 @@ pub(super) struct Target<'a> {
 }
 
 impl<'a> Target<'a> {
-    pub(super) fn host(record: &'a HostRecord) -> Self {
-        Self { id: &record.host.id, name: &record.host.name, bmc: &record.host.bmc, of_host: true }
-    }
-
-    pub(super) fn dpu(dpu: &'a Dpu) -> Self {
-        Self { id: &dpu.id, name: &dpu.name, bmc: &dpu.bmc, of_host: false }
+    /// Describes a DPU of the host, or else the host. Fails if its BMC is in doubt, which the interlocks have ruled out
+    /// unless the doubt has just arisen.
+    pub(super) fn of(record: &'a HostRecord, machine: &MachineId) -> Result<Self, ActionError> {
+        let dpu = record.dpu(machine);
+        let (id, name) = match dpu {
+            Some(dpu) => (&dpu.id, &dpu.name),
+            None => (&record.host.id, &record.host.name),
+        };
+        match bmc_identity::login(record, id) {
+            Ok(bmc) => Ok(Self { id, name, bmc, of_host: dpu.is_none() }),
+            Err(doubt) => Err(ActionError::NotSent(BmcError::Unexpected {
+                bmc: format!("of {name}"),
+                doing: "showing which machine it has",
+                why: doubt.to_string(),
+            })),
+        }
     }
 }
 

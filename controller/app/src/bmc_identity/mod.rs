@@ -1,7 +1,8 @@
 //! Whether the BMC at a machine's address is that machine's. A BMC whose address or TLS key has changed is in doubt
 //! until it shows the same serial number, or else a same MAC address.
 //!
-//! Code that reads a BMC gets its address and password from [`login`], so that it cannot go on in spite of a doubt.
+//! Only [`login`] says whether a BMC is trusted. Code that reads or changes a BMC gets the address and the password from
+//! it, and so cannot go on in spite of a doubt.
 //!
 //! ```text
 //! marks      serial numbers and MAC addresses, and when two sets of them are one machine's
@@ -22,5 +23,5 @@ mod standing;
 pub(crate) use changes::{accept, consent_to_move, note_description, note_new_key};
 pub(crate) use moves::{GivenPasswords, carry_keys, move_warnings, withhold_passwords};
 pub(crate) use notes::{DOUBT, IDENTITY};
-pub(crate) use reading::verify;
-pub(crate) use standing::{Doubt, doubt, in_doubt, is_due, is_known_by, login};
+pub(crate) use reading::{verify, with_verifications};
+pub(crate) use standing::{Doubt, in_doubt, is_due, is_known_by, login};

@@ -1,6 +1,6 @@
 //! Reads which machines BMCs have, and stores the result.
 
-use std::time::Duration;
+use std::{borrow::Cow, time::Duration};
 
 use bmc::BmcClient;
 use fleet::{FindingId, HostRecord};
@@ -12,7 +12,7 @@ use types::Timestamp;
 use super::{
     marks::Marks,
     notes::{DOUBT, IDENTITY, Known, Reading},
-    standing::Standing,
+    standing::{Standing, in_doubt},
 };
 
 /// Limit for the very first reading of a BMC, which delays an action that does not depend on it.
@@ -67,6 +67,19 @@ pub(crate) async fn verify(
         tx.commit().await?;
     }
     Ok(())
+}
+
+/// Returns a record in which a BMC is in doubt with the findings that [`verify`] has stored since. It keeps its addresses.
+pub(crate) async fn with_verifications<'a>(
+    store: &Store,
+    record: &'a HostRecord,
+) -> Result<Cow<'a, HostRecord>, StoreError> {
+    if !in_doubt(record).is_empty()
+        && let Some(current) = store.cached().await?.host(&record.host.id)
+    {
+        return Ok(Cow::Owned(HostRecord { findings: current.findings.clone(), ..record.clone() }));
+    }
+    Ok(Cow::Borrowed(record))
 }
 
 async fn read(bmc: &dyn BmcClient, standing: &Standing<'_>) -> Result<Marks, Fault> {

@@ -153,7 +153,7 @@ pub(crate) fn login<'a>(record: &'a HostRecord, machine: &MachineId) -> Result<&
 }
 
 /// Why a change may not go to the BMC of this host or DPU; `None` if it may.
-pub(crate) fn doubt(record: &HostRecord, machine: &MachineId) -> Option<Doubt> {
+fn doubt(record: &HostRecord, machine: &MachineId) -> Option<Doubt> {
     if let Some(standing) = Standing::of(record, machine) {
         return standing.doubt();
     }
@@ -171,7 +171,7 @@ pub(crate) fn doubt(record: &HostRecord, machine: &MachineId) -> Option<Doubt> {
 
 /// Returns the machines of a host whose BMCs are in doubt.
 pub(crate) fn in_doubt(record: &HostRecord) -> Vec<MachineId> {
-    record.machines().filter(|machine| doubt(record, machine).is_some()).cloned().collect()
+    record.machines().filter(|machine| login(record, machine).is_err()).cloned().collect()
 }
 
 /// Whether one of these machines has a BMC to be read: at first contact, after a change of its address or key, or again.

@@ -10,7 +10,7 @@ pub(super) fn sensors(record: &HostRecord, site: &rules::Site) -> rules::Sensors
     let mut sensors = if site.sensors { stored(record) } else { rules::Sensors::default() };
     for (machine, name, _) in machines_of(record) {
         let was_tried = record.finding(machine, FindingId::BMC_DOUBT).is_some();
-        if was_tried && let Some(doubt) = bmc_identity::doubt(record, machine) {
+        if was_tried && let Err(doubt) = bmc_identity::login(record, machine) {
             let part = format!("bmc {name}");
             sensors.reasons.insert(part.clone(), doubt.to_string());
             sensors.broken.push(part);

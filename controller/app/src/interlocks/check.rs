@@ -158,7 +158,7 @@ pub(crate) fn check(
     if awaits_dpus(record, circumstances) {
         return Err(Refusal::AwaitsDpus);
     }
-    if let Some(doubt) = intent.bmcs.iter().find_map(|machine| bmc_identity::doubt(record, machine)) {
+    if let Some(doubt) = intent.bmcs.iter().find_map(|machine| bmc_identity::login(record, machine).err()) {
         return held(Cause::OtherMachine(doubt.to_string()));
     }
     Ok(if needs_budget { Permitted::IfCounted } else { Permitted::Freely })

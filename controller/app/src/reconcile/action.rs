@@ -8,6 +8,7 @@ use types::Timestamp;
 
 use super::{context::Context, counters::ReconcileEvent, permits::Permit};
 use crate::act::{self, ActionError, ActionSpec, BmcContext, Journal, Kind, PriorRun, Progress, Remote, Step};
+use crate::bmc_identity;
 use crate::management::{SUPPRESS_EXPLORATION, macs_for};
 
 /// Runs the actions of one evaluation.
@@ -55,7 +56,8 @@ impl ActionRunner<'_> {
         let (bmc, firmware) = (self.context.bmc.as_ref(), &self.context.firmware);
         let (passwords, boot_url) = (self.context.passwords(), self.context.settings.dpu_install_url.as_deref());
         let platform_certificate = self.context.settings.platform_certificate.as_deref();
-        let target = BmcContext { bmc, firmware, passwords, record: self.record, boot_url, platform_certificate };
+        let record = bmc_identity::with_verifications(&self.context.store, self.record).await?;
+        let target = BmcContext { bmc, firmware, passwords, record: &record, boot_url, platform_certificate };
         let mut progress = match journal.prior_run(Timestamp::now()) {
             PriorRun::Done => return Ok(()),
             // The next try shows whether the failure lasts.

@@ -10,7 +10,7 @@ use types::Timestamp;
 
 use super::{context::Context, interlocking::permit_all, permits::Permit};
 use crate::{
-    act,
+    act, bmc_identity,
     interlocks::{Circumstances, Intent},
 };
 
@@ -30,7 +30,9 @@ pub(super) async fn run(context: &Context, host: &MachineId, permit: &Permit) ->
     if permit_all(context, permit, &record, &[Intent::relock(&record)], &circumstances).await?.is_err() {
         return Ok(Some(retry));
     }
-    let locked = tokio::time::timeout(LIMIT, context.bmc.block_changes(&record.host.bmc));
+    let verified = bmc_identity::with_verifications(&context.store, &record).await?;
+    let Ok(login) = bmc_identity::login(&verified, host) else { return Ok(Some(retry)) };
+    let locked = tokio::time::timeout(LIMIT, context.bmc.block_changes(login));
     let error = match permit.release_while(locked).await {
         Ok(Ok(())) => {
             let mut tx = context.store.write().await?;

@@ -44,7 +44,7 @@ impl LockdownEffect {
             return Ok(None);
         }
         let mut is_due = relock_due_since(record).is_some();
-        if matches!(self, Self::Opens | Self::Resets) && is_blocked(bmc, record).await {
+        if matches!(self, Self::Opens | Self::Resets) && is_blocked(bmc, record, target).await {
             let mut tx = store.write().await?;
             tx.put_finding(target.id, &Finding::new(FindingId::RELOCK, true, Timestamp::now())).await?;
             tx.commit().await?;
@@ -56,12 +56,12 @@ impl LockdownEffect {
 }
 
 /// Whether the host's lockdown refuses changes now.
-async fn is_blocked(bmc: &dyn BmcClient, record: &HostRecord) -> bool {
+async fn is_blocked(bmc: &dyn BmcClient, record: &HostRecord, host: &Target<'_>) -> bool {
     let vendor = record.finding(&record.host.id, rules::Bmc::vendor).and_then(|vendor| vendor.value.as_str());
     if vendor.is_some_and(|vendor| ![Vendor::Dell.as_str(), Vendor::Supermicro.as_str()].contains(&vendor)) {
         return false;
     }
-    match bmc.blocks_changes(&record.host.bmc).await {
+    match bmc.blocks_changes(host.bmc).await {
         Ok(is_blocked) => is_blocked,
         // A BMC that fails must still get its reset, and may answer by then.
         Err(error) => error.retryable() && vendor.is_some() && should_be_locked(record),

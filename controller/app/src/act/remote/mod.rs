@@ -231,7 +231,7 @@ impl Remote {
         if self == Self::Power(PowerWork::FactoryResetNextBmc) {
             return record.machines().cloned().collect();
         }
-        self.targets(record, action).into_iter().flatten().map(|target| target.id.clone()).collect()
+        self.targets(record, action).into_iter().flatten().cloned().collect()
     }
 
     fn open_targets<'a>(
@@ -240,28 +240,33 @@ impl Remote {
         action: &Action,
         progress: &Progress,
     ) -> Result<Vec<Target<'a>>, ActionError> {
-        let mut targets = self.targets(record, action)?;
-        targets.retain(|target| !progress.done.iter().any(|id| id == target.id.as_str()));
-        Ok(targets)
+        let mut open = self.targets(record, action)?;
+        open.retain(|machine| !progress.done.iter().any(|id| id == machine.as_str()));
+        open.into_iter().map(|machine| Target::of(record, machine)).collect()
     }
 
-    fn targets<'a>(self, record: &'a HostRecord, action: &Action) -> Result<Vec<Target<'a>>, ActionError> {
+    fn targets<'a>(self, record: &'a HostRecord, action: &Action) -> Result<Vec<&'a MachineId>, ActionError> {
         if !action.dpus.is_empty() {
             let named = |id: &String| {
                 let missing = || ActionError::NoSuchDpu { action: action.name.to_string(), dpu: id.clone() };
-                dpu_of(record, id).map(Target::dpu).ok_or_else(missing)
+                dpu_of(record, id).map(|dpu| &dpu.id).ok_or_else(missing)
             };
             return action.dpus.iter().map(named).collect();
         }
         if self == Self::Power(PowerWork::RestartDpus) {
-            return Ok(record.dpus.iter().map(Target::dpu).collect());
+            return Ok(record.dpus.iter().map(|dpu| &dpu.id).collect());
         }
-        let host = Target::host(record);
-        let dpus = record.dpus.iter().map(Target::dpu).filter(|target| !target.bmc.url.is_empty());
+        let host = &record.host;
+        let dpus = record.dpus.iter().filter(|dpu| !dpu.bmc.url.is_empty()).map(|dpu| &dpu.id);
         match self {
-            Self::NewPasswords => Ok([host].into_iter().filter(|host| !host.bmc.url.is_empty()).chain(dpus).collect()),
+            Self::NewPasswords => Ok([host]
+                .into_iter()
+                .filter(|host| !host.bmc.url.is_empty())
+                .map(|host| &host.id)
+                .chain(dpus)
+                .collect()),
             Self::Uefi(work) if work.is_for_dpus() => Ok(dpus.collect()),
-            _ => Ok(vec![host]),
+            _ => Ok(vec![&host.id]),
         }
     }
 }

@@ -32,8 +32,8 @@ impl NewPasswords<'_> {
         record: &HostRecord,
         error: &BmcError,
     ) -> Result<Option<Box<HostRecord>>, ActionError> {
-        let machines: Vec<_> = [Target::host(record)].into_iter().chain(record.dpus.iter().map(Target::dpu)).collect();
-        let Some(target) = machines.iter().find(|target| error.is_about_login_at(&target.bmc.url)) else {
+        let mut trusted = record.machines().filter_map(|machine| Target::of(record, machine).ok());
+        let Some(target) = trusted.find(|target| error.is_about_login_at(&target.bmc.url)) else {
             return Ok(None);
         };
         // Its login is about to be deleted, so nobody would know the new password.
@@ -42,7 +42,7 @@ impl NewPasswords<'_> {
         if is_leaving || !(is_begun || matches!(error, BmcError::PasswordChangeRequired { .. })) {
             return Ok(None);
         }
-        let password = self.change(bmc, target).await?;
+        let password = self.change(bmc, &target).await?;
         tracing::warn!(machine = target.name, "the BMC accepted no requests with its password, and has a new one");
         let mut record = Box::new(record.clone());
         match record.dpus.iter_mut().find(|dpu| dpu.id == *target.id) {

@@ -15,6 +15,7 @@ use crate::{
         ActionError,
         target::{NewFinding, Target, text},
     },
+    bmc_keys::machines_of,
     findings::{FACTORY_RESET, is_factory_reset},
 };
 
@@ -215,9 +216,9 @@ pub(in crate::act) fn factory_reset_of(record: &HostRecord, machine: &MachineId)
 }
 
 /// The host's BMC first, then one DPU's per evaluation; a finding lists those that are done.
-fn next_to_reset(record: &HostRecord) -> Option<Target<'_>> {
-    let all = [Target::host(record)].into_iter().chain(record.dpus.iter().map(Target::dpu));
-    all.filter(|target| !target.bmc.url.is_empty()).find(|target| !is_factory_reset(record, target.id))
+fn next_to_reset(record: &HostRecord) -> Result<Option<Target<'_>>, ActionError> {
+    let next = machines_of(record).find(|(machine, _, bmc)| !bmc.url.is_empty() && !is_factory_reset(record, machine));
+    next.map(|(machine, ..)| Target::of(record, machine)).transpose()
 }
 
 fn one_more_reset(record: &HostRecord, target: &Target<'_>) -> Vec<NewFinding> {
@@ -229,7 +230,7 @@ async fn factory_reset_next(
     record: &HostRecord,
     action: &Action,
 ) -> Result<Vec<NewFinding>, ActionError> {
-    let Some(next) = next_to_reset(record) else { return Ok(Vec::new()) };
+    let Some(next) = next_to_reset(record)? else { return Ok(Vec::new()) };
     factory_reset(bmc, record, action, &next, bmc.factory_reset_bmc(next.bmc)).await?;
     Ok(one_more_reset(record, &next))
 }
@@ -239,7 +240,7 @@ pub(super) async fn next_was_reset(
     bmc: &dyn BmcClient,
     record: &HostRecord,
 ) -> Result<Option<Vec<NewFinding>>, ActionError> {
-    let Some(next) = next_to_reset(record) else { return Ok(None) };
+    let Some(next) = next_to_reset(record)? else { return Ok(None) };
     Ok(bmc.has_lost_login(next.bmc).await?.then(|| one_more_reset(record, &next)))
 }
 

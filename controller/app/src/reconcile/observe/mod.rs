@@ -15,7 +15,6 @@ use std::{
     time::Duration,
 };
 
-use bmc::Access as Bmc;
 use fleet::{Finding, FindingId, HostRecord};
 use proto::MachineId;
 use rules::{Explanation, RuleSet};
@@ -29,7 +28,7 @@ use self::{
 use super::{context::Context, permits::Permit, schedule::Evaluated};
 use crate::{
     act::FailedWork,
-    bmc_identity::{self, doubt},
+    bmc_identity,
     interlocks::{Cause, Hold, unknown_tenant_risk},
     rule_packs::POLL_TIMEOUT,
 };
@@ -91,7 +90,7 @@ impl Questions {
     /// For how long all BMCs that are asked have been failing in the host's present state.
     pub(super) fn failing_for(&self, record: &HostRecord, now: Timestamp) -> Duration {
         let entered = Timestamp::from_micros(record.life.version.micros());
-        let failing = |(machine, _)| {
+        let failing = |machine| {
             let fault = record.finding(machine, FindingId::BMC_FAULT).filter(|fault| !fault.value.is_null());
             fault.map_or(Duration::ZERO, |fault| now.since(fault.at.max(entered)))
         };
@@ -102,16 +101,16 @@ impl Questions {
     /// replaces a factory password.
     pub(super) fn hold(&self, context: &Context, record: &HostRecord) -> Option<Hold> {
         let risk = if self.is_empty() { None } else { unknown_tenant_risk(record, context.store.undeclared_since()) };
-        let doubt = || self.in_doubt(record).iter().find_map(|machine| doubt(record, machine));
+        let doubt = || self.in_doubt(record).iter().find_map(|machine| bmc_identity::login(record, machine).err());
         let cause = risk.or_else(|| doubt().map(|doubt| Cause::OtherMachine(doubt.to_string())))?;
         Some(Hold { action: "reads of the BMC", cause })
     }
 
     /// The machines whose BMCs would be asked, but are in doubt.
     fn in_doubt(&self, record: &HostRecord) -> Vec<MachineId> {
-        let asked = self.0.iter().flat_map(|question| bmcs(record, *question)).map(|(machine, _)| machine);
+        let asked = self.0.iter().flat_map(|question| bmcs(record, *question));
         let asked: BTreeSet<&MachineId> = asked.collect();
-        asked.into_iter().filter(|machine| doubt(record, machine).is_some()).cloned().collect()
+        asked.into_iter().filter(|machine| bmc_identity::login(record, machine).is_err()).cloned().collect()
     }
 
     /// Asks, and stores the answers as findings in the record and in the database. True if a BMC's reason for missing
@@ -152,7 +151,7 @@ impl Questions {
         let mut faults: BTreeMap<MachineId, Vec<String>> = BTreeMap::new();
         let mut failures = Vec::new();
         for question in &self.0 {
-            for (machine, _) in bmcs(record, *question) {
+            for machine in bmcs(record, *question) {
                 let access = match bmc_identity::login(record, machine) {
                     Ok(access) => access,
                     Err(doubt) => {
@@ -174,7 +173,7 @@ impl Questions {
                 let answer = permit.release_while(reader.ask(*question)).await;
                 // The BMC may have presented a new key just now.
                 let current = context.store.cached().await?.host(&record.host.id);
-                if current.is_some_and(|current| doubt(&current, machine).is_some()) {
+                if current.is_some_and(|current| bmc_identity::login(&current, machine).is_err()) {
                     continue;
                 }
                 shut_out.extend(reader.shut_out.filter(|_| changes_passwords).map(|error| (machine.clone(), error)));
@@ -212,11 +211,11 @@ impl Questions {
     }
 }
 
-/// The BMCs that a question is for, without those that have no address.
-fn bmcs(record: &HostRecord, question: Question) -> Vec<(&MachineId, &Bmc)> {
+/// Returns the machines whose BMCs a question is for, without those that have no address.
+fn bmcs(record: &HostRecord, question: Question) -> Vec<&MachineId> {
     let host = question.is_for_host().then_some((&record.host.id, &record.host.bmc));
     let dpus = record.dpus.iter().filter(|_| !question.is_for_host()).map(|dpu| (&dpu.id, &dpu.bmc));
-    host.into_iter().chain(dpus).filter(|(_, bmc)| !bmc.url.is_empty()).collect()
+    host.into_iter().chain(dpus).filter(|(_, bmc)| !bmc.url.is_empty()).map(|(machine, _)| machine).collect()
 }
 
 /// Stores findings in the database and in the record, where they replace those of the same name, and marks
