@@ -144,14 +144,11 @@ fn sensors_withhold(site: &rules::Site) -> bool {
     site.sensors && site.hardware_health.known().is_none_or(|mode| *mode != rules::HardwareHealth::MonitorOnly)
 }
 
-/// Returns what [`Standing::read_after_boot`] is for a survey that begins now.
-pub(super) fn last_boot(record: &HostRecord) -> u64 {
-    reboot::booted_at(record).unwrap_or_default().micros()
-}
-
 /// True if the host's BMCs were read in its present state, and since its last boot.
 pub(super) fn is_read_since_boot(record: &HostRecord, standing: &Standing) -> bool {
-    standing.is_fresh(record) && standing.read_after_boot == last_boot(record)
+    let read_at = Timestamp::from_micros(standing.read_at);
+    // A time in the future is from a clock that was ahead.
+    standing.is_fresh(record) && BootReading::last_boot(record) < read_at && read_at <= Timestamp::now()
 }
 
 /// Stops the files of all trials. They go on, so that a late success ends the stop.

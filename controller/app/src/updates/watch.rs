@@ -22,7 +22,7 @@ use types::{Timestamp, steady_now};
 
 use super::{
     offers::{Host, Use, offers},
-    proof::{Proofs, is_read_since_boot, last_boot},
+    proof::{Proofs, is_read_since_boot},
     survey::Survey,
 };
 use crate::{
@@ -59,8 +59,8 @@ type SurveyResult = Result<Survey, String>;
 struct Running {
     /// The host's state had this version when the survey began.
     read_in: u64,
-    /// The host had last booted at this time.
-    last_boot: u64,
+    /// The survey shows nothing of a boot after this time.
+    began_at: Timestamp,
     /// The survey compares with the catalogue that has this digest.
     catalogue: String,
     task: JoinHandle<SurveyResult>,
@@ -122,7 +122,7 @@ impl UpdateWatch {
         data_encoding::HEXLOWER.encode(&Sha256::digest(wanted)[..8])
     }
 
-    /// Takes in the survey of a host if that has ended, unless the host has moved or booted meanwhile.
+    /// Takes in the survey of a host if that has ended, unless the host has moved meanwhile.
     async fn end_survey(&mut self, record: &HostRecord, standing: &mut Standing) {
         let id = &record.host.id;
         let has_ended = self.running.get(id).is_some_and(|running| running.task.is_finished());
@@ -131,20 +131,26 @@ impl UpdateWatch {
         }
         let Some(running) = self.running.remove(id) else { return };
         let result = running.task.await.unwrap_or_else(|error| Err(error.to_string()));
-        if running.read_in == record.life.version.micros() && running.last_boot == last_boot(record) {
-            self.take_in(record, standing, running.catalogue, result);
+        if running.read_in == record.life.version.micros() {
+            self.take_in(record, standing, running.catalogue, running.began_at, result);
         }
     }
 
     /// Notes the result of a survey that was made in the host's present state, with the catalogue of this digest.
-    fn take_in(&mut self, record: &HostRecord, standing: &mut Standing, digest: String, result: SurveyResult) {
+    fn take_in(
+        &mut self,
+        record: &HostRecord,
+        standing: &mut Standing,
+        digest: String,
+        began_at: Timestamp,
+        result: SurveyResult,
+    ) {
         let id = &record.host.id;
         match result {
             Ok(survey) => {
                 after_survey(standing, survey.installed, digest);
                 standing.read_in = record.life.version.micros();
-                standing.read_at = Timestamp::now().micros();
-                standing.read_after_boot = last_boot(record);
+                standing.read_at = began_at.micros();
                 standing.fault = survey.faults.join("; ");
                 self.retries.remove(id);
             }
@@ -372,17 +378,13 @@ impl Driver for UpdateWatch {
                 continue;
             }
             let Some(survey) = self.prepare_survey(&site, record, &catalogue) else { continue };
+            let began_at = Timestamp::now();
             if self.is_one_by_one {
                 let result = survey.await;
-                self.take_in(record, standing, digest.clone(), result);
+                self.take_in(record, standing, digest.clone(), began_at, result);
             } else {
                 let read_in = record.life.version.micros();
-                let running = Running {
-                    read_in,
-                    last_boot: last_boot(record),
-                    catalogue: digest.clone(),
-                    task: tokio::spawn(survey),
-                };
+                let running = Running { read_in, began_at, catalogue: digest.clone(), task: tokio::spawn(survey) };
                 self.running.insert(record.host.id.clone(), running);
             }
         }

@@ -69,7 +69,7 @@ impl Installed {
 pub struct Standing {
     /// When the host had entered the state in which its BMCs were read, in microseconds.
     pub read_in: u64,
-    /// When that was.
+    /// When that reading began.
     pub read_at: u64,
     /// A digest of the catalogue then.
     pub catalogue: String,
@@ -96,7 +96,9 @@ pub struct Standing {
     /// Their proof needs a restart of the host.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_restart_due: bool,
-    /// When the host had last reported a boot before its BMCs were read, in microseconds.
+    /// It is no longer stored, and always 0.
+    #[deprecated(note = "compare `read_at` with the time of the host's last boot")]
+    #[serde(skip)]
     pub read_after_boot: u64,
 }
 
