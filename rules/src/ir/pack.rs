@@ -266,6 +266,14 @@ impl Pack {
         self.state(path).is_some_and(|state| state.of_dpu)
     }
 
+    /// True if a state has an arm that reads a fact whose name starts with `prefix`. Rules for any state do not count.
+    #[must_use]
+    pub fn own_arms_read(&self, path: &StatePath, prefix: &str) -> bool {
+        let numbers = self.state(path).into_iter().flat_map(|state| &state.arms);
+        let guards = numbers.filter_map(|arm| self.arms.get(*arm)).flat_map(|arm| arm_guards(arm, &self.gates));
+        guards.flat_map(|guard| &guard.reads.facts).any(|fact| fact.id.name().starts_with(prefix))
+    }
+
     /// Whether a host's lifecycle ends from this state on: it leads to a terminal one, and no state on the way has an
     /// arm of its own that reads a request.
     #[must_use]

@@ -421,6 +421,13 @@ fn keeps_request(pack: &Pack, arm: &Arm, to: usize) -> bool {
         && arm.actions.iter().all(|action| Requested::ended_by(action).is_none())
 }
 
+/// True if the arm ends nothing but a power operation, and the host has followed another request. An operator can ask for
+/// such an operation in any state.
+fn leaves_open(arm: &Arm, followed: FactId) -> bool {
+    let ended: Vec<_> = arm.actions.iter().filter_map(Requested::ended_by).collect();
+    followed != Requests::maintenance_approved && ended == [Requested::PowerOperation]
+}
+
 /// The states and memories after an arm.
 fn successors(pack: &Pack, state: usize, memory: &Memory, taken: &Taken<'_>) -> Vec<(usize, Memory)> {
     let Taken { arm, is_for_dpu, .. } = taken;
@@ -461,7 +468,8 @@ fn successors(pack: &Pack, state: usize, memory: &Memory, taken: &Taken<'_>) -> 
         let is_of_host = pack.states.get(*to).is_some_and(|to| !to.of_dpu);
         let begins_anew = *to != state && is_of_host && after.system_may_run;
         after.is_untouched = arm.counts.is_empty() && (begins_anew || (*to == state && after.is_untouched));
-        if after.followed_request.is_some() && !keeps_request(pack, arm, *to) {
+        let is_aside = *to == state && after.followed_request.is_some_and(|request| leaves_open(arm, request));
+        if after.followed_request.is_some() && !is_aside && !keeps_request(pack, arm, *to) {
             after.followed_request = None;
         }
     }

@@ -108,6 +108,7 @@ impl Site {
             45..=54 => self.free_addresses().await,
             55..=57 => self.operate_canary().await,
             58..=62 => self.operate_rollout().await,
+            63..=66 => self.switch_power(at).await,
             _ => self.attend(at).await,
         }
     }
@@ -119,6 +120,18 @@ impl Site {
         }
         let what = format!("an operator asks for {kind} of {host}");
         let request = HostRequest { host, kind: kind.to_owned(), ..Default::default() };
+        let operators = self.controller.operators.clone();
+        self.request(&what, async move { operators.request_host(Request::new(request)).await }).await
+    }
+
+    /// An operator does not wait for a host's state. The site refuses that for a host with an instance.
+    async fn switch_power(&mut self, at: usize) -> Result<()> {
+        let host = self.hosts[at].name.clone();
+        let operation = if self.chance(70) { "power_cycle" } else { "bmc_reset" };
+        let what = format!("an operator asks for {operation} of {host}");
+        let arguments = [("operation", operation), ("immediate", "true")];
+        let arguments = arguments.into_iter().map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
+        let request = HostRequest { host, kind: "maintenance".to_owned(), arguments, ..Default::default() };
         let operators = self.controller.operators.clone();
         self.request(&what, async move { operators.request_host(Request::new(request)).await }).await
     }

@@ -104,6 +104,9 @@ const MAC: Parameter = Parameter::needed("mac", &[]);
 const ACTION: Parameter = Parameter::needed("action", &[]);
 const OPERATIONS: [&str; 4] = ["power_on", "power_off", "power_cycle", "bmc_reset"];
 
+/// With this argument, a power operation is done even where it can damage the host.
+pub(crate) const RISK_DAMAGE: &str = "risk_damage";
+
 const fn request(kind: RequestKind, parameters: &'static [Parameter]) -> Signature<RequestKind> {
     Signature { kind, parameters }
 }
@@ -113,8 +116,8 @@ const fn event(kind: EventKind, parameters: &'static [Parameter]) -> Signature<E
 }
 
 /// Requests for a host, with their arguments: `approved=true` means that the tenant agrees, `dpus=NAME,NAME` restricts
-/// a request to these DPUs, `rack=true` means that a whole rack is updated, `immediate=true` has a request refused
-/// rather than kept for a later state.
+/// a request to these DPUs, `rack=true` means that a whole rack is updated, `immediate=true` has a request done or
+/// refused rather than kept for a later state.
 pub(crate) const REQUESTS: &[Signature<RequestKind>] = &[
     request(RequestKind::ForceDelete, &[]),
     request(RequestKind::Decommission, &[]),
@@ -125,7 +128,12 @@ pub(crate) const REQUESTS: &[Signature<RequestKind>] = &[
     request(RequestKind::BomValidation, &[]),
     request(
         RequestKind::Maintenance,
-        &[Parameter::needed("operation", &OPERATIONS), APPROVED, Parameter::optional("immediate", &BOOL)],
+        &[
+            Parameter::needed("operation", &OPERATIONS),
+            APPROVED,
+            Parameter::optional("immediate", &BOOL),
+            Parameter::optional(RISK_DAMAGE, &BOOL),
+        ],
     ),
     request(RequestKind::Reset, &[]),
     request(RequestKind::Retry, &[]),

@@ -10,6 +10,7 @@ use super::{
     findings::Findings,
     installation::{asks_for_call_home, with_installation},
     journal,
+    kinds::RISK_DAMAGE,
 };
 use crate::act;
 
@@ -20,6 +21,10 @@ pub(super) fn requests(record: &HostRecord) -> rules::Requests {
     };
     let asked_at = |kind| record.request(kind).map(|request| request.at.micros());
     let operation = record.request(RequestKind::Maintenance).and_then(|request| request.argument("operation"));
+    // An approval from before the instance was not its tenant's.
+    let maintenance_approved = record.request(RequestKind::Maintenance).is_some_and(|request| {
+        request.is_approved() && record.instance.as_ref().is_none_or(|instance| request.at >= instance.created_at)
+    });
     rules::Requests {
         force_delete: stands(RequestKind::ForceDelete),
         decommission: stands(RequestKind::Decommission),
@@ -30,10 +35,10 @@ pub(super) fn requests(record: &HostRecord) -> rules::Requests {
         machine_validation: stands(RequestKind::MachineValidation),
         bom_validation: stands(RequestKind::BomValidation),
         maintenance: stands(RequestKind::Maintenance),
-        // An approval from before the instance was not its tenant's.
-        maintenance_approved: record.request(RequestKind::Maintenance).is_some_and(|request| {
-            request.is_approved() && record.instance.as_ref().is_none_or(|instance| request.at >= instance.created_at)
-        }),
+        maintenance_approved,
+        maintenance_immediate: says(RequestKind::Maintenance, "immediate")
+            && (record.instance.is_none() || maintenance_approved),
+        maintenance_risks_damage: says(RequestKind::Maintenance, RISK_DAMAGE),
         maintenance_operation: serde_json::from_value(operation.into()).unwrap_or_default(),
         reset: stands(RequestKind::Reset),
         retry: record.request(RequestKind::Retry).is_some_and(|request| is_current_retry(record, request.at)),

@@ -137,7 +137,10 @@ pub(crate) fn may_have_booted_for_tenant(record: &HostRecord) -> bool {
 pub(crate) fn tenancy_facts(record: &HostRecord, snapshot: &Snapshot) -> rules::Tenancy {
     let noted = record.finding(&record.host.id, rules::Tenancy::former_tenant).filter(|_| snapshot.host.cleaning_due);
     let former_tenant = noted.and_then(|finding| finding.value.as_str()).unwrap_or_default().to_owned();
-    let Some(instance) = &record.instance else { return rules::Tenancy { former_tenant, ..Default::default() } };
+    let Some(instance) = &record.instance else {
+        let former_system_may_run = snapshot.host.cleaning_due && tenant_system::may_run(record);
+        return rules::Tenancy { former_tenant, former_system_may_run, ..Default::default() };
+    };
     let stored = Tenancy::for_host(record);
     let in_use = stored != Ok(None) || is_plainly_in_use(record);
     let mut consent = Consent::Nothing;
@@ -157,6 +160,7 @@ pub(crate) fn tenancy_facts(record: &HostRecord, snapshot: &Snapshot) -> rules::
         restarted: in_use || is_restarted,
         consent,
         former_tenant,
+        former_system_may_run: false,
     }
 }
 

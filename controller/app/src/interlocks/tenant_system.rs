@@ -12,9 +12,13 @@
 //! 3. While it is set, the interlock `tenant` holds `network.use_admin`.
 //! 4. An accepted DPU goes onto the admin network without that action. So its host gets the flag and a
 //!    [quarantine](quarantine_until_restart), which ends with the flag.
+//! 5. A host that starts before its DPU finds nothing to boot on the network, and may boot its disk. So a host with a
+//!    tenant's disks gets the same [while that DPU is down](may_boot_on_admin_network), whoever has switched the power.
 
 use fleet::{FindingId, HostRecord, Quarantine};
 use rules::{RuleSet, Snapshot};
+
+use crate::findings::is_cleaning_due;
 
 const QUARANTINE_REASON: &str = "a tenant's system may run on the admin network; this ends with the host's restart";
 
@@ -34,6 +38,18 @@ pub(crate) fn may_have_started(record: &HostRecord, rules: &RuleSet, snapshot: i
     let ended_at = record.finding(&record.host.id, FindingId::TENANT_SYSTEM).map(|flag| flag.at);
     let is_released_since = ended_at < instance.deletion_requested_at;
     rules.lets_system_start(&snapshot) || (is_released_since && rules.is_in_state_of_use(&snapshot))
+}
+
+/// True if the flag has to be set, and the host quarantined: it is on the admin network with a tenant's disks, and its
+/// primary DPU has not reported since it was restarted or lost power.
+pub(crate) fn may_boot_on_admin_network(record: &HostRecord) -> bool {
+    let is_released = record.instance.as_ref().is_some_and(|instance| instance.deletion_requested_at.is_some());
+    if !record.host.use_admin_network || may_run(record) || !(is_released || is_cleaning_due(record)) {
+        return false;
+    }
+    let Some(primary) = record.dpus.iter().find(|dpu| dpu.primary()) else { return false };
+    let Some(restart) = record.finding(&primary.id, FindingId::RESTART) else { return false };
+    record.observations.get(&primary.id).is_none_or(|seen| seen.observed_at < restart.at)
 }
 
 /// Returns the quarantine that keeps a tenant's system off the admin network.

@@ -192,7 +192,8 @@ pub(super) async fn update_findings(
 ) -> Result<bool, StoreError> {
     let tenancy = Tenancy::due(record, rules, || context.snapshot(record));
     let is_settled = is_doubt_settled(record);
-    let has_started = tenant_system::may_have_started(record, rules, || context.snapshot(record));
+    let needs_quarantine = tenant_system::may_boot_on_admin_network(record);
+    let has_started = needs_quarantine || tenant_system::may_have_started(record, rules, || context.snapshot(record));
     let is_quarantine_over = tenant_system::is_quarantine_over(record);
     if tenancy.is_none() && !is_settled && !has_started && !is_quarantine_over {
         return Ok(false);
@@ -204,7 +205,9 @@ pub(super) async fn update_findings(
     if has_started {
         tx.put_finding(&record.host.id, &Finding::new(FindingId::TENANT_SYSTEM, true, Timestamp::now())).await?;
     }
-    if is_quarantine_over {
+    if needs_quarantine {
+        begin_quarantine(&mut tx, &record.host.id).await?;
+    } else if is_quarantine_over {
         end_quarantine(&mut tx, &record.host.id).await?;
     }
     if is_settled {
@@ -214,7 +217,20 @@ pub(super) async fn update_findings(
     Ok(true)
 }
 
-/// Ends the quarantine of an accepted DPU's host, unless an operator has replaced it meanwhile.
+/// Keeps a tenant's system off the admin network until the host's restart, unless the host has a quarantine already.
+async fn begin_quarantine(tx: &mut Tx, host: &MachineId) -> Result<(), StoreError> {
+    let record = tx.host_record(host).await?;
+    if record.host.quarantine.is_none() {
+        let version = record.host.desired_network_version;
+        let quarantine = tenant_system::quarantine_until_restart();
+        tx.set_host_network(host, version, record.host.use_admin_network, Some(&quarantine), Timestamp::now()).await?;
+        tx.set_author(Some(&Author::controller("it may boot a tenant's disk while its DPU is down")));
+        tx.describe("quarantined the host until its restart");
+    }
+    Ok(())
+}
+
+/// Ends the quarantine that waits for the host's restart, unless an operator has replaced it meanwhile.
 async fn end_quarantine(tx: &mut Tx, host: &MachineId) -> Result<(), StoreError> {
     let record = tx.host_record(host).await?;
     if tenant_system::is_quarantine_over(&record) {

@@ -38,6 +38,9 @@ pub(super) fn harm(request: &HostRequest) -> Option<Harm> {
         }
         RequestKind::DpuReprovisionRestart => "reinstalls DPUs from the beginning, and restarts the host",
         RequestKind::Maintenance => match argument("operation")? {
+            "power_off" | "power_cycle" | "bmc_reset" if argument("risk_damage") == Some("true") => {
+                "interrupts the host or its BMC even while firmware is written, which can leave it unable to start"
+            }
             "power_off" => "turns the host off without a shutdown",
             "power_cycle" => "turns the host off and on without a shutdown",
             "bmc_reset" if is_approved => "restarts the BMC, which can interrupt a tenant",

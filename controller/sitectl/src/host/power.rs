@@ -39,7 +39,7 @@ pub(crate) struct PowerArgs {
     #[arg(conflicts_with = "several")]
     operation: Option<Operation>,
     /// Withdraws the operation that is not done yet
-    #[arg(long, conflicts_with_all = ["operation", "force"])]
+    #[arg(long, conflicts_with_all = ["operation", "force", "risk_damage"])]
     withdraw: bool,
     #[command(flatten)]
     options: Options,
@@ -61,6 +61,9 @@ struct Options {
     /// Also if the host has an instance, which this can interrupt
     #[arg(long)]
     force: bool,
+    /// Also while firmware is written, which can leave the machine unable to start
+    #[arg(long)]
+    risk_damage: bool,
     /// Returns once the request is accepted, as it always does for several hosts
     #[arg(long)]
     no_wait: bool,
@@ -143,8 +146,12 @@ impl Options {
     ) -> Result<String, Failure> {
         let failure = controller.failure();
         let operation = operation.name();
-        let arguments =
-            [("operation", operation), ("immediate", "true"), ("approved", if self.force { "true" } else { "false" })];
+        let approved = if self.force { "true" } else { "false" };
+        let mut arguments = vec![("operation", operation), ("immediate", "true"), ("approved", approved)];
+        // A controller of an earlier release refuses the argument, whatever its value is.
+        if self.risk_damage {
+            arguments.push(("risk_damage", "true"));
+        }
         let arguments = arguments.into_iter().map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
         let request = HostRequest { host: name.clone(), kind: KIND.to_owned(), withdraw: false, arguments };
         if let Some(selector) = self.several.selector() {

@@ -24,6 +24,7 @@ mod late_dpus;
 mod leaving;
 mod life;
 mod lockdown;
+mod operator_power;
 mod operators;
 mod passwords;
 mod power_cycle;

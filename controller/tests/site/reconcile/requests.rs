@@ -77,7 +77,6 @@ async fn what_the_rules_would_not_do_is_refused_with_the_reason() {
         ("machine_validation", vec![], "`machine_validation = true` in [site]"),
         ("bom_validation", vec![], "`bom_validation = true` in [site]"),
         ("dpu_reprovision_restart", vec![], "`dpu_reprovision` starts one"),
-        ("maintenance", vec![POWER_CYCLE, ("immediate", "true")], "or use its BMC at http"),
     ] {
         let why = refusal(&site, kind, &arguments).await;
         assert!(why.contains(words), "{kind}: {why}");

@@ -32,6 +32,10 @@ area! {
             maintenance: bool,
             /// That operation may interrupt the instance that the host has now.
             maintenance_approved: bool,
+            /// That operation is to be done in the present state, and is approved if the host has an instance.
+            maintenance_immediate: bool,
+            /// That operation is wanted even if it can damage the host, as while firmware is written.
+            maintenance_risks_damage: bool,
             /// The requested maintenance operation.
             maintenance_operation: MaintenanceOperation,
             /// Start the host's lifecycle again.

@@ -20,6 +20,8 @@ area! {
             consent: Consent,
             /// The tenant who has released the host, until its disks are wiped. It is empty at all other times.
             former_tenant: String,
+            /// The host has no instance, and may have booted its former tenant's disk because its DPU was down.
+            former_system_may_run: bool,
     }
     raw {}
     derived {

@@ -59,11 +59,11 @@ impl Operations {
         }
         let pending = pending_maintenance(&record, &instance);
         let is_other_pending = pending.is_some_and(|pending| pending.argument("operation") != Some(operation));
-        if is_other_pending || !rules.state_reads(state, "requests.maintenance_approved") {
+        if is_other_pending || !rules.own_arms_read(state, "requests.maintenance_approved") {
             let why = "the site works on the server's host: try again later";
             return Err(OpError::FailedPrecondition(why.to_owned()).because(Reason::TryAgain).into());
         }
-        if !rules.state_reads(state, rules::Bmc::power.name()) {
+        if !rules.own_arms_read(state, rules::Bmc::power.name()) {
             let why = "the server cannot be stopped or started until the site's operators have run \
                        `sitectl rules upgrade`";
             return Err(OpError::FailedPrecondition(why.to_owned()).into());
