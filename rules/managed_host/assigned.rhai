@@ -79,6 +79,10 @@ state("Assigned/WaitingForRebootToReady")
     .go("Assigned/Ready").when(|h| h.instance.custom_ipxe_requested)
         .does("instance.clear_custom_ipxe")
         .does("redfish.force_restart")
+    // The first reading is what the BMC's accounts are compared with after each tenant.
+    .go("Assigned/Ready").when(|h| h.hardware.bmc_accounts_unread)
+        .does("redfish.compare_accounts").ignoring_failure()
+        .does("redfish.force_restart")
     .go("Assigned/Ready").does("redfish.force_restart");
 
 // A pending network update comes before deletion: its old resources have to be released first.

@@ -8,6 +8,7 @@
 mod ac_power;
 mod access;
 mod account;
+mod account_list;
 mod bios;
 mod bios_registry;
 mod bios_resource;
@@ -55,6 +56,7 @@ use async_trait::async_trait;
 use types::Timestamp;
 
 pub use access::{Access, UefiPasswords};
+pub use account_list::Account;
 pub use bios_write::BiosSetup;
 pub use class::{Class, UnknownClass};
 pub use console::{ConsolePort, ConsoleProtocol};
@@ -151,6 +153,11 @@ pub trait BmcClient: Send + Sync {
 
     /// Changes the password of the BMC user that the controller logs in as.
     async fn change_password(&self, access: &Access, new: &str) -> Result<(), BmcError>;
+
+    /// The accounts that can log in to the BMC.
+    async fn accounts(&self, access: &Access) -> Result<Vec<Account>, BmcError> {
+        Err(BmcError::Unsupported { bmc: access.url.clone(), what: "listing its accounts".to_owned() })
+    }
 
     /// Restarts the BMC itself.
     async fn reset_bmc(&self, access: &Access) -> Result<(), BmcError>;

@@ -5,9 +5,10 @@ use serde_json::{Value, json};
 use types::Timestamp;
 
 use crate::{
-    Access, BiosSetup, BmcClient, BmcError, BmcSettings, Class, Difference, FirmwareImage, InstalledFirmware, Model,
-    Nameplate, Redfish, ResetType, SecureBoot, System, Task, ac_power, account, bios, bluefield, boot, event_log,
-    factory_reset, firmware, firmware_update, idrac, lockdown, machine::Machine, manager, password, storage, task,
+    Access, Account, BiosSetup, BmcClient, BmcError, BmcSettings, Class, Difference, FirmwareImage, InstalledFirmware,
+    Model, Nameplate, Redfish, ResetType, SecureBoot, System, Task, ac_power, account, account_list, bios, bluefield,
+    boot, event_log, factory_reset, firmware, firmware_update, idrac, lockdown, machine::Machine, manager, password,
+    storage, task,
 };
 
 impl Redfish {
@@ -50,6 +51,10 @@ fn or_fault<T>(read: Result<T, BmcError>, faults: &mut Vec<BmcError>) -> Option<
 impl BmcClient for Redfish {
     async fn system(&self, access: &Access) -> Result<System, BmcError> {
         manager::read_system(&self.open(access, "reading the power state").await?).await
+    }
+
+    async fn accounts(&self, access: &Access) -> Result<Vec<Account>, BmcError> {
+        account_list::read(&self.open(access, "reading its accounts").await?).await
     }
 
     async fn secure_boot(&self, access: &Access) -> Result<SecureBoot, BmcError> {

@@ -1,4 +1,4 @@
-//! `sitectl bmc`: the passwords and TLS keys of BMCs, and actions that BMCs have refused.
+//! `sitectl bmc`: the passwords, TLS keys and accounts of BMCs, and actions that BMCs have refused.
 
 use std::time::SystemTime;
 
@@ -45,6 +45,12 @@ pub(crate) enum SiteCommand {
         /// The SHA-256 fingerprint of the public key that you have verified; any other is refused
         #[arg(long)]
         fingerprint: Option<String>,
+    },
+    /// Has a BMC's accounts read again, and trusts those of the alert BmcAccountsChanged that it still has
+    #[command(after_help = "Example:\n  sitectl bmc accept-accounts host-3 --reason 'deleted the new account'")]
+    AcceptAccounts {
+        /// The host, by machine id or name
+        host: String,
     },
     /// Prints the address, user and password of a BMC; the audit log records that
     #[command(after_help = "Example:\n  sitectl bmc login host-3 --reason 'opening its web page'")]
@@ -100,6 +106,16 @@ async fn run_at_site(command: SiteCommand, mut controller: Controller, format: F
             format.answer(&answer, |key| match key.trusted.as_str() {
                 "" => format!("the BMC of {} gets its password at its new address", one_line(&key.machine)),
                 trusted => format!("the BMC of {} is trusted with {trusted}", one_line(&key.machine)),
+            })
+        }
+        SiteCommand::AcceptAccounts { host } => {
+            let request = HostRef { host };
+            controller.site.accept_bmc_accounts(request.clone()).await.map_err(failure)?;
+            format.answer(&request, |request| {
+                format!(
+                    "the BMC of {} is read again: each account of the alert that it still has is then trusted",
+                    one_line(&request.host)
+                )
             })
         }
         SiteCommand::Login { machine } => {

@@ -29,6 +29,8 @@ pub(super) const UPLINK_DOWN: &str = "uplink-down";
 /// Directories with a file for each host that has a leak, and for each whose drive fails.
 const LEAK: &str = "leak";
 const FAILING_DRIVE: &str = "failing-drive";
+/// This directory has a file for each host whose BMC has an account of a tenant.
+const NEW_ACCOUNT: &str = "new-account";
 /// The place of the host whose drive fails from the start, in a site that has so many.
 const FAILING_HOST: usize = 5;
 
@@ -217,20 +219,23 @@ impl Machines {
 
     /// Gives each host the faults that files ask for, for as long as the runtime lasts.
     fn follow_fault_files(&self, directory: &Path) -> std::io::Result<()> {
-        let (leak, drive) = (directory.join(LEAK), directory.join(FAILING_DRIVE));
-        [&leak, &drive].into_iter().try_for_each(std::fs::create_dir_all)?;
+        let leak = directory.join(LEAK);
+        let drive = directory.join(FAILING_DRIVE);
+        let account = directory.join(NEW_ACCOUNT);
+        [&leak, &drive, &account].into_iter().try_for_each(std::fs::create_dir_all)?;
         self.failing().iter().try_for_each(|host| std::fs::write(drive.join(&host.machine.name), ""))?;
         let machines: Vec<_> = self.hosts.iter().chain([&self.spare_host]).map(|host| host.machine.clone()).collect();
         tokio::spawn(async move {
             let names = |directory: &Path| -> BTreeSet<_> {
                 std::fs::read_dir(directory).into_iter().flatten().flatten().map(|file| file.file_name()).collect()
             };
-            let mut before: [BTreeSet<_>; 2] = Default::default();
+            let mut before: [BTreeSet<_>; 3] = Default::default();
             loop {
-                let now = [names(&leak), names(&drive)];
+                let now = [names(&leak), names(&drive), names(&account)];
                 for Machine { name, bmc, .. } in machines.iter().filter(|_| now != before) {
                     bmc.set_leak(now[0].contains(OsStr::new(name)));
                     bmc.set_drive_failing(now[1].contains(OsStr::new(name)));
+                    bmc.set_intruder(now[2].contains(OsStr::new(name)));
                 }
                 before = now;
                 tokio::time::sleep(POLL_INTERVAL).await;

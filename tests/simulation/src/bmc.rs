@@ -8,8 +8,8 @@ use std::{
 
 use async_trait::async_trait;
 use bmc::{
-    Access, BmcClient, BmcError, BmcSettings, Class, FirmwareImage, ImageSource, InstalledFirmware, Lockdown, Model,
-    Nameplate, PowerState, ResetType, SecureBoot, System, Task, TaskState,
+    Access, Account, BmcClient, BmcError, BmcSettings, Class, FirmwareImage, ImageSource, InstalledFirmware, Lockdown,
+    Model, Nameplate, PowerState, ResetType, SecureBoot, System, Task, TaskState,
 };
 use serde::{Deserialize, Serialize};
 use types::Timestamp;
@@ -422,6 +422,10 @@ impl BmcClient for Bmcs {
 
     async fn change_password(&self, access: &Access, new: &str) -> BmcResult<()> {
         self.change(access, "changing the password", |machine| machine.passwords.bmc = Some(new.to_owned())).await
+    }
+
+    async fn accounts(&self, access: &Access) -> BmcResult<Vec<Account>> {
+        self.ask(access, "reading its accounts", |_| vec![Account::new(&access.username, "Administrator")]).await
     }
 
     async fn reset_bmc(&self, access: &Access) -> BmcResult<()> {

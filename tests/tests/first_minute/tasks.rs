@@ -135,11 +135,34 @@ async fn a_host_is_power_cycled_and_a_tenants_only_with_force() -> Result<()> {
         ("host power host-3 cycle", true, "power_cycle done for host-3"),
         ("host power host-1 cycle", false, "has an instance of acme"),
         ("host power host-1 cycle --force", true, "power_cycle done for host-1"),
-        ("host power host-2 off --force", false, "where the rules take no power request"),
+        ("host power host-2 bmc-reset --force", true, "bmc_reset done for host-2"),
     ] {
         let (has_succeeded, said) = dev.sitectl(line)?;
         assert!(has_succeeded == is_done && said.contains(words), "{line}: {said}");
     }
     assert!(dev.must("host show host-1")?.contains("redfish.ac_power_cycle"));
+    Ok(())
+}
+
+#[tokio::test]
+async fn an_account_that_a_tenant_leaves_on_the_bmc_withholds_the_host_until_an_operator_has_looked() -> Result<()> {
+    let dev = DevSite::start(&["--hosts", "3"]).await?;
+    dev.must("instance create --host host-3 --vpc blue --name web")?;
+    shows(&dev, "host list --state Assigned/Ready -o name", "host-3").await?;
+    let account = dev.directory().join("new-account/host-3");
+    fs::write(&account, "")?;
+    dev.must("instance delete web")?;
+    passes(&dev, "host-3", "WaitingForCleanup").await?;
+    let (is_created, said) = dev.sitectl("instance create --host host-3 --vpc blue --name next")?;
+    ensure!(!is_created && said.contains("`intruder` is new (Administrator)"), "{said}");
+
+    fs::remove_file(&account)?;
+    dev.must("bmc accept-accounts host-3")?;
+    until("the next tenant", TASK_SECS, async || {
+        Ok(dev.sitectl("instance create --host host-3 --vpc blue --name next")?.0.then_some(()))
+    })
+    .await?;
+    let (is_accepted, said) = dev.sitectl("bmc accept-accounts host-3")?;
+    ensure!(!is_accepted && said.contains("no new account"), "{said}");
     Ok(())
 }

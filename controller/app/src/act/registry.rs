@@ -282,6 +282,7 @@ const ACTIONS: &[ActionSpec] = &[
     settings("redfish.confirm_no_uefi_password", Harmless, SettingsWork::ConfirmNoUefiPassword),
     settings("redfish.clear_uefi_password", Interrupts, SettingsWork::ClearUefiPassword).stales(UEFI_PASSWORD),
     settings("redfish.disable_lockdown", Harmless, SettingsWork::Lockdown(false)).stales(&[Bmc::lockdown]),
+    ActionSpec::new("redfish.compare_accounts", Harmless, Kind::Bmc(Remote::CompareAccounts)).within(180),
     settings("redfish.enable_lockdown", Harmless, SettingsWork::Lockdown(true)).stales(&[Bmc::lockdown]),
     storage("redfish.boss_secure_erase", Destroys, StorageWork::EraseBootStorage)
         .seen_by(Evidence::StorageJob)

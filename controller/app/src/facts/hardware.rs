@@ -10,7 +10,7 @@ use fleet::{
 use rules::{Purpose, RuleSet};
 use types::Components;
 
-use crate::findings::is_cleaning_due;
+use crate::findings::{KnownAccounts, is_cleaning_due};
 
 /// How a host's serials contradict the one that it is listed with.
 pub(crate) fn serial_mismatch(host: &Host, hardware: &HardwareSummary) -> Option<String> {
@@ -43,6 +43,7 @@ pub(super) fn hardware(record: &HostRecord, site: &rules::Site, validation: &mut
         validation.sku_differences = int(differences.unwrap_or_default()).into();
     }
     let serial_mismatch = serial_mismatch(&record.host, &summary).is_some();
+    let accounts = KnownAccounts::FINDING.of(record).map(|found| found.value);
     let reported = summary.bill.is_some();
     let bill = summary.bill.unwrap_or_default();
     rules::Hardware {
@@ -61,6 +62,9 @@ pub(super) fn hardware(record: &HostRecord, site: &rules::Site, validation: &mut
         only_4k_sectors: summary.only_4k_sectors,
         wipe_methods: summary.last_wipe.used.into_iter().collect(),
         refused_wipe_methods: summary.last_wipe.refused.into_iter().collect(),
+        bmc_accounts_unread: accounts.is_none(),
+        bmc_accounts_due: KnownAccounts::is_due(record),
+        bmc_account_changes: accounts.map(|accounts| accounts.changes()).unwrap_or_default(),
         skus_in_site_file: verdict.is_some(),
         sku: verdict.as_ref().and_then(SkuVerdict::sku).unwrap_or_default().to_owned(),
     }

@@ -1,6 +1,7 @@
 //! Typed findings that the interlocks must be able to read, although their topics lie above them. Other typed findings
 //! live with their topics; `interlocks/unreadable.rs` lists them all.
 
+mod accounts;
 mod decommission;
 mod rollout;
 mod sensors;
@@ -9,6 +10,7 @@ mod servers;
 use attestation::Challenged;
 use fleet::{HostRecord, TypedFinding};
 
+pub(crate) use accounts::KnownAccounts;
 pub(crate) use decommission::{DHCP_REPORTS, DhcpReport, DhcpReports, FACTORY_RESET, is_factory_reset};
 pub(crate) use rollout::{DatedMark, Given, Reached};
 pub(crate) use sensors::BootReading;

@@ -114,6 +114,10 @@ const HOST_FINDINGS: &[(&dyn Key, Repair)] = &[
     (&SentFiles::FINDING, NO_PROOF),
     (&bmc_identity::IDENTITY, FIRST_CONTACT),
     (&bmc_identity::DOUBT, READ_AGAIN),
+    (
+        &findings::KnownAccounts::FINDING,
+        Repair::Discard("whichever accounts the BMC has are trusted: check them before"),
+    ),
     (&boot::OFFERED, BOOT_AGAIN),
     (&boot::RUNNING, BOOT_AGAIN),
     (&boot::EVIDENCE, BOOT_AGAIN),
@@ -130,6 +134,7 @@ const HOST_FINDINGS: &[(&dyn Key, Repair)] = &[
     (&Flag::plain(FindingId::of(rules::Host::cleaning_due)), Repair::SetFlag),
     (&Flag::plain(FindingId::of(rules::Host::is_new)), Repair::SetFlag),
     (&Flag::plain(FindingId::TENANT_SYSTEM), Repair::SetFlag),
+    (&Flag::plain(FindingId::BMC_ACCOUNTS_DUE), Repair::SetFlag),
     (&Flag::plain(FindingId::RELOCK), Repair::SetFlag),
     (&Flag::plain(FindingId::DPU_FORGOTTEN), Repair::SetFlag),
     (&Flag::plain(FindingId::LOGINS_DELETED), Repair::SetFlag),

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::report::{CheckReport, FirmwareSummary, SensorSummary};
 use crate::{
-    Access, BmcError, Class, DpuIdentity, DpuMode, HostIdentity, Identity, Redfish, ResetType, firmware,
+    Access, BmcError, Class, DpuIdentity, DpuMode, HostIdentity, Identity, Redfish, ResetType, account_list, firmware,
     firmware_update,
     machine::Machine,
     manager, reset_type,
@@ -33,6 +33,10 @@ pub(super) async fn read(redfish: &Redfish, access: &Access, machine: &Machine<'
         None => {}
     }
     report.firmware = report.optional("firmware", installed_firmware(machine).await);
+    // The accounts themselves are not read, so that a recording has none of their names.
+    if machine.class != Class::BlueField && account_list::paths(machine).await.is_err() {
+        report.note_not_checked("accounts", "the BMC does not list them, so one that a tenant adds would not be found");
+    }
     let pace = Pace::new(SENSORS_TIME_LIMIT, || false);
     if let Some(reading) = report.optional("sensors", redfish.full(access, &pace).await) {
         note_sensors(&reading, report);

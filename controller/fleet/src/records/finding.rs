@@ -130,6 +130,8 @@ impl FindingId {
     pub const ROLLOUT: Self = Self("rollout.reached");
     /// A tenant's system may run on the host. A restart or a power-off by the rules makes it false.
     pub const TENANT_SYSTEM: Self = Self("interlock.tenant_system");
+    /// The accounts of the host's BMC have to be compared, after a tenant or after an operator's look at them.
+    pub const BMC_ACCOUNTS_DUE: Self = Self("interlock.bmc_accounts_due");
     /// A restore has lost whether the host was handed over. The value is true if the backup had it on the admin network.
     pub const LOST_HAND_OVER: Self = Self("interlock.lost_hand_over");
     /// The host's quarantine is meant for its fenced DPUs, too.

@@ -1,6 +1,7 @@
 //! Simulated hosts and BMCs: each BMC is a Redfish service on its own port, with the behaviour of a profile. A restart
 //! boots a host that runs the steps of the discovery image on a fake machine.
 
+mod accounts;
 mod boot;
 mod config;
 mod console;

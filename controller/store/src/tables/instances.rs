@@ -161,6 +161,7 @@ impl Tx {
         self.put_finding(&instance.host, &Finding::new(rules::Host::cleaning_due, true, Timestamp::now())).await?;
         let former_tenant = Finding::new(rules::Tenancy::former_tenant, instance.tenant.as_str(), Timestamp::now());
         self.put_finding(&instance.host, &former_tenant).await?;
+        self.put_finding(&instance.host, &Finding::new(FindingId::BMC_ACCOUNTS_DUE, true, Timestamp::now())).await?;
         for identity in fleet::boot::BootRecord::UNTIL_RELEASE {
             self.remove_finding(&instance.host, identity).await?;
         }

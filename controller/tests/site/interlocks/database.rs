@@ -157,7 +157,7 @@ async fn a_restore_repeats_no_reinstallation_and_no_hand_over_unasked() {
     assert_eq!([1, 2].map(|n| site.bmc(n).resets().len()), [1, 0]);
     assert_eq!(
         (hold(&site, 1).await, hold(&site, 2).await.as_deref()),
-        (None, Some("database: redfish.force_restart"))
+        (None, Some("database: redfish.compare_accounts"))
     );
     pass(&site, 2, "database").await.unwrap();
     super::reach(&site, 2, "Assigned/Ready", settings).await;

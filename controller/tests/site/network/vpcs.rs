@@ -140,6 +140,7 @@ async fn a_dual_stack_interface_has_an_address_of_each_family(database: &Databas
         assert!(held.contains(&address.to_owned()), "{held:?}");
         let instance = tx.instances().await.unwrap().remove(0);
         tx.release_instance(instance.id).await.unwrap();
+        tx.remove_finding(&instance.host, fleet::FindingId::BMC_ACCOUNTS_DUE).await.unwrap();
         assert!(tx.addresses().await.unwrap().iter().all(|held| held.owner != instance.id.to_string()));
         let vpc = tx.vpcs().await.unwrap().remove(0);
         tx.remove_vpc(&vpc).await.unwrap();

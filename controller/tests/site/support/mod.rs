@@ -229,10 +229,15 @@ impl TestSite {
         self.write(async |tx| tx.forget_host(&host(n)).await.unwrap()).await;
     }
 
-    /// Releases an instance without a look at its DPUs, as no rule can.
+    /// Releases an instance without a look at its DPUs or at its BMC's accounts, as no rule can.
     pub(crate) async fn drop_instance(&self, id: &common::InstanceId) {
         let id = id.value.parse().unwrap();
-        self.write(async |tx| tx.release_instance(id).await.unwrap()).await;
+        self.write(async |tx| {
+            let host = tx.instance(id).await.unwrap().unwrap().host;
+            tx.release_instance(id).await.unwrap();
+            tx.remove_finding(&host, fleet::FindingId::BMC_ACCOUNTS_DUE).await.unwrap();
+        })
+        .await;
     }
 
     /// The discovery image has cleaned host `n` after its tenant.

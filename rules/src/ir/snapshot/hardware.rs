@@ -42,14 +42,23 @@ area! {
             skus_in_site_file: bool,
             /// The host's SKU in such a site, assigned or matched; empty for none.
             sku: String,
+            /// The host's BMC has not shown its accounts yet, so a later reading has nothing to be compared with.
+            bmc_accounts_unread: bool,
+            /// The BMC's accounts have not been compared since the last tenant, or since an operator has accepted them.
+            bmc_accounts_due: bool,
+            /// The accounts that were new or had more rights at the last comparison, or that they could not be read.
+            bmc_account_changes: Vec<String>,
     }
     raw {}
     derived {}
 }
 
 impl Hardware {
-    /// Returns an alert's message with the parts in place of `{hardware.missing_parts}`.
+    /// Returns an alert's message with these lists in place of `{hardware.missing_parts}` and
+    /// `{hardware.bmc_account_changes}`.
     pub(crate) fn named_in(&self, message: &str) -> String {
-        message.replace("{hardware.missing_parts}", &self.missing_parts.join(", "))
+        message
+            .replace("{hardware.missing_parts}", &self.missing_parts.join(", "))
+            .replace("{hardware.bmc_account_changes}", &self.bmc_account_changes.join(", "))
     }
 }

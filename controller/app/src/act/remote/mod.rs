@@ -1,6 +1,7 @@
 //! Work at BMCs: on which machines an action runs, and what shows that it has happened. The reconciler calls it before
 //! it commits.
 
+mod accounts;
 mod bundle;
 mod context;
 mod firmware;
@@ -54,6 +55,8 @@ pub enum Remote {
     InstallBundle,
     /// Gives DPUs the site's platform certificate.
     PlatformKey,
+    /// Compares the accounts of the host's BMC with those from before.
+    CompareAccounts,
 }
 
 /// What shows that an action has happened when its result is unknown.
@@ -106,6 +109,7 @@ impl Remote {
                     let pem = platform_certificate.ok_or(ActionError::NoPlatformCertificate)?;
                     bmc.add_platform_key(target.bmc, pem).await.map(|()| Vec::new())?
                 }
+                Self::CompareAccounts => accounts::compare(bmc, record, &target).await?,
                 Self::InstallBundle => bundle::install(bmc, passwords.store, boot_url, &target).await?,
                 Self::Firmware => firmware::start(firmware, bmc, record, &target).await?,
                 Self::DpuFirmware => firmware::start_on_dpu(firmware, bmc, record, &target).await?,

@@ -1,4 +1,4 @@
-//! Lists and accepts the TLS keys of BMCs, and has requests retried that a BMC has refused.
+//! Lists and accepts the TLS keys of BMCs, accepts their accounts, and has requests retried that a BMC has refused.
 
 use std::collections::HashMap;
 
@@ -10,6 +10,7 @@ use types::Timestamp;
 use crate::{
     bmc_identity::{consent_to_move, note_new_key},
     bmc_keys::machines_of,
+    findings::KnownAccounts,
     ops::{
         caller::{Caller, Permission},
         context::Operations,
@@ -109,6 +110,28 @@ impl Operations {
             username: bmc.username.clone(),
             password: bmc.password.clone(),
         })
+    }
+
+    /// Accepts the accounts that a host's alert names. The alert ends when the rules have had the BMC read again.
+    pub async fn accept_bmc_accounts(&self, caller: &Caller, host: &str) -> Result<(), OpError> {
+        caller.require(Permission::Operate)?;
+        let host = self.host_record(host).await?.host.id;
+        let mut tx = self.begin(caller).await?;
+        let record = tx.host_record(&host).await?;
+        let known = KnownAccounts::FINDING.read_or_default(&record).map_err(StoreError::from)?;
+        let changes = known.changes();
+        if changes.is_empty() {
+            let why = format!("no new account has been found on the BMC of {}", record.host.name);
+            return Err(OpError::FailedPrecondition(why));
+        }
+        let now = Timestamp::now();
+        tx.put_finding(&host, &KnownAccounts::FINDING.finding(&known.accepted(), now)).await?;
+        tx.put_finding(&host, &Finding::new(FindingId::BMC_ACCOUNTS_DUE, true, now)).await?;
+        tx.describe(format!(
+            "accepted these changes of the BMC's accounts, unless they have been undone: {}",
+            changes.join(", ")
+        ));
+        tx.commit().await
     }
 
     /// Has the failed actions of a host at its BMCs tried again now, also those that were given up.
