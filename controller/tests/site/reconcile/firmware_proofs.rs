@@ -21,7 +21,11 @@ struct Rig {
 impl Rig {
     /// The first of two hosts has got UEFI 2.7.5, and has not booted since.
     async fn after_first_installation() -> Self {
-        let switches = rules::Site { firmware_check: true, ..bare_site() };
+        Self::after_first_installation_with(bare_site()).await
+    }
+
+    async fn after_first_installation_with(switches: rules::Site) -> Self {
+        let switches = rules::Site { firmware_check: true, ..switches };
         let site =
             ManagedSite::of_vendors(&["dell", "dell"], false, "Ready").await.with_boot_switches(switches.clone());
         let firmware = site.reconciler(settings()).firmware();
@@ -99,4 +103,21 @@ async fn an_unwell_host_proves_nothing_and_its_deletion_stops_that_file_until_an
     let resumed = rig.site.operators.resume_firmware_updates(Request::new(Default::default())).await.unwrap();
     assert_eq!(resumed.into_inner().updates, ["dell PowerEdge R760 uefi 2.7.5"]);
     assert_eq!(rig.second_host().await, "untried, may begin");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_proof_waits_until_the_parts_have_been_read_after_the_boot() {
+    let rig = Rig::after_first_installation_with(rules::Site { sensors: true, ..bare_site() }).await;
+    rig.site.event("rebooted", &[]).await.unwrap();
+    assert_eq!(rig.second_host().await, "untried, waits");
+    let awaited = rig.pass().await.awaited_proofs;
+    assert!(awaited[0].contains("waits for the health of its parts to be read"), "{awaited:?}");
+
+    rig.site.vendor().describe_parts();
+    let mut sensors = super::sensors::watch(&rig.site).one_by_one();
+    eventually("the proof", async || {
+        sensors.pass().await.unwrap();
+        rig.second_host().await == "proven, may begin"
+    })
+    .await;
 }

@@ -121,7 +121,7 @@ fn fans(fans: &[(&str, &str)]) -> serde_json::Value {
     fans.iter().map(|(name, state)| json!({ "Name": name, "Status": { "State": state } })).collect()
 }
 
-fn watch(site: &ManagedSite) -> SensorWatch {
+pub(super) fn watch(site: &ManagedSite) -> SensorWatch {
     let settings = Config::parse("c", "[sensors]\ninterval_secs = 0.05\nfull_interval_secs = 0.1").unwrap().sensors;
     SensorWatch::new(&site.app, Arc::new(Redfish::new(&RedfishSettings::default()).unwrap()), settings)
 }
