@@ -87,6 +87,7 @@ impl Column {
                 let pending = pending.filter(|request| !request.waits_for.contains(&host.reason));
                 let waits = pending.map(|request| format!("; {} waits for {}", request.kind, request.waits_for));
                 match host.withheld.as_str() {
+                    "" if host.quarantined && host.reason.is_empty() => "in quarantine".to_owned(),
                     "" => format!("{quarantine}{}{}", host.reason, waits.unwrap_or_default()),
                     why => format!("{quarantine}cannot be allocated: {why}"),
                 }

@@ -236,9 +236,9 @@ async fn a_quarantined_host_blocks_its_traffic_and_goes_to_no_tenant(database: &
     assert_eq!(site.config(&dpu(1, 1)).await.unwrap(), blocked, "the same again makes no new version");
     let refusal = site.allocate(allocation(1, vec![interface(&vpc.prefixes[0])])).await.unwrap_err();
     assert!(
-        refusal.message().contains(
-            "alert Quarantine has PreventAllocations: An operator has all traffic through the host's DPUs blocked"
-        ),
+        refusal
+            .message()
+            .contains("alert Quarantine has PreventAllocations: All traffic through the host's DPUs is blocked"),
         "{refusal}"
     );
 
