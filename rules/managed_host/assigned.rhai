@@ -91,6 +91,7 @@ state("Assigned/WaitingForRebootToReady")
 // unless a request of the tenant is held up.
 state("Assigned/Ready")
     .sla(|h| if request_is_late(h) { timeout("tenant_request_wait") } else { timeout("failure_retry_time") })
+    .steps("off_with_leak").when(|h| h.instance.deletion_requested && !approved_operation(h, "power_on"))
     // The DPUs of a host that is off cannot acknowledge an update, so it waits for the host's start.
     .go("Assigned/Ready")
         .when(|h| h.instance.network_update_pending && h.instance.deletion_requested && is_turned_off(h))
@@ -225,6 +226,11 @@ steps("lock_for_tenant")
 
 fn is_turned_off(h) {
     h.bmc.last_power_request == "off"
+}
+
+// Nobody has turned it on by hand since.
+fn is_still_off(h) {
+    is_turned_off(h) && h.bmc.power.or("off") != "on"
 }
 
 // A host that somebody has turned off stays off.

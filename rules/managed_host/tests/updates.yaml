@@ -35,7 +35,7 @@ cases:
     expect: { wait: to prove its new firmware, does: [redfish.force_restart] }
   - name: unless it was switched off
     facts: { updates.unproven: true, updates.restart_due: true, bmc.last_power_request: "off" }
-    expect: { wait: Nothing is requested, does: [] }
+    expect: { wait: The host is off, does: [] }
   - name: a host that boots with new firmware is left alone
     facts: { updates.unproven: true, state.elapsed: 1199 }
     expect: { wait: Nothing is requested, does: [] }
