@@ -1,6 +1,6 @@
 //! How a year and a script pass and fail. `tests/run --all` runs the known faults and some weeks, `--long` whole years.
 
-use std::fs;
+use std::{fs, time::Duration};
 
 use anyhow::Result;
 use simulation::{Course, YearOutcome, YearPlan};
@@ -24,6 +24,9 @@ fn a_seed_always_lives_the_same_year() {
     let mut plan = YearPlan::new(3, Course::Episodes(1));
     plan.topics = vec!["tenants".to_owned()];
     let one = plan.live().unwrap();
+    // A year whose time is up ends with the episode that it is in.
+    plan.course = Course::YEAR;
+    plan.first_failure_within = Some(Duration::ZERO);
     let other = plan.live().unwrap();
     assert!(one.failures.is_empty() && one.counts.contains_key("events"), "{one}");
     assert_eq!(one.hash, other.hash);

@@ -61,6 +61,10 @@ pub(crate) struct Arguments {
     #[arg(long, requires = "year", conflicts_with_all = SEARCH_OPTIONS)]
     #[arg(value_delimiter = ',', help_heading = YEAR)]
     pub(crate) topics: Vec<String>,
+    /// Ends the year with the first episode that fails, or after which the program has used so much CPU time.
+    #[arg(long, value_name = "SECONDS", requires = "year", conflicts_with_all = SEARCH_OPTIONS)]
+    #[arg(conflicts_with_all = ["seeds", "script"], help_heading = YEAR)]
+    pub(crate) first_failure_within: Option<u64>,
     /// Lives through the events in these files, or in each file of these directories.
     #[arg(long, value_name = "PATH", num_args = 1.., conflicts_with_all = SEARCH_OPTIONS, help_heading = YEAR)]
     pub(crate) script: Vec<PathBuf>,

@@ -4,7 +4,7 @@ use std::{
     process::ExitCode,
     sync::atomic::{AtomicUsize, Ordering},
     thread,
-    time::Instant,
+    time::{Duration, Instant},
 };
 
 use anyhow::{Result, ensure};
@@ -56,6 +56,7 @@ fn plans(arguments: &Arguments) -> Result<Vec<YearPlan>> {
         plan.topics.clone_from(&arguments.topics);
         plan.rules.clone_from(&arguments.rules);
         plan.known_faults.clone_from(&arguments.known_faults);
+        plan.first_failure_within = arguments.first_failure_within.map(Duration::from_secs);
         plan.is_aloud = arguments.trace;
     }
     Ok(plans)

@@ -3,6 +3,7 @@
 use std::{
     path::{Path, PathBuf},
     rc::Rc,
+    time::Duration,
 };
 
 use anyhow::{Context as _, Result, ensure};
@@ -61,6 +62,8 @@ pub struct YearPlan {
     pub rules: Option<PathBuf>,
     /// The directory of known faults that takes the place of the repository's.
     pub known_faults: Option<PathBuf>,
+    /// The year ends with the first episode that fails, or after which the process has used this much CPU time.
+    pub first_failure_within: Option<Duration>,
     /// The story is printed while it happens.
     pub is_aloud: bool,
 }
@@ -69,7 +72,15 @@ impl YearPlan {
     /// Plans a silent run with the shipped rules.
     #[must_use]
     pub fn new(seed: u64, course: Course) -> Self {
-        Self { seed, course, topics: Vec::new(), rules: None, known_faults: None, is_aloud: false }
+        Self {
+            seed,
+            course,
+            topics: Vec::new(),
+            rules: None,
+            known_faults: None,
+            first_failure_within: None,
+            is_aloud: false,
+        }
     }
 
     /// Lives through the plan. What the judge finds is in the outcome.
@@ -151,6 +162,11 @@ impl YearPlan {
             outcome.add_episode(number, &events, &life.site.violations.take(), &life.site.setup.known_faults);
             if let Err(error) = ended {
                 return outcome.failures.push(format!("the year ends in episode {number}: {error:#}"));
+            }
+            if let Some(limit) = self.first_failure_within
+                && (!outcome.failures.is_empty() || testbed::cpu_time() >= limit)
+            {
+                return;
             }
         }
     }
