@@ -2,6 +2,7 @@
 
 use std::{
     fs,
+    io::{BufRead as _, BufReader},
     process::{Command, Stdio},
     sync::Arc,
     time::Duration,
@@ -123,7 +124,10 @@ async fn needs_ipmi_viewers_share_a_session_that_no_key_escapes_from_and_a_forei
     let mut other = Command::new("ipmitool");
     other.args(format!("-I lanplus -H 127.0.0.1 -p {} -U {BMC_USER} -E -C 3 sol activate", rig.port).split(' '));
     let mut other =
-        other.env("IPMI_PASSWORD", BMC_PASSWORD).stdin(Stdio::piped()).stderr(Stdio::null()).spawn().unwrap();
+        other.env("IPMI_PASSWORD", BMC_PASSWORD).stdin(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
+    // Without a terminal, `ipmitool` complains of that once its session stands.
+    let mut messages = BufReader::new(other.stderr.take().unwrap()).lines();
+    assert!(messages.any(|line| line.unwrap().contains("tcgetattr")), "the other session has not begun");
     let mut host = rig.host().await;
     let refusal = consoles.open_host(&operator, &request(false)).await.err().unwrap().to_string();
     assert!(refusal.contains("somebody else has the BMC's session"), "{refusal}");
