@@ -78,3 +78,6 @@ cases:
       bmc.last_power_request: "off"
       sensors.leaks: [leak_detector Tray]
     expect: { wait: has a coolant leak, does: [] }
+  - name: a host that has failed by a power operation goes back to Ready by the next
+    facts: { state.path: Failed, requests.maintenance_operation: power_cycle, requests.maintenance_since_state_change: true }
+    expect: { go: Maintenance }

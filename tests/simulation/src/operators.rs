@@ -108,7 +108,7 @@ impl Site {
             45..=54 => self.free_addresses().await,
             55..=57 => self.operate_canary().await,
             58..=62 => self.operate_rollout().await,
-            63..=66 => self.switch_power(at).await,
+            63..=66 => self.switch_power(at, false).await,
             _ => self.attend(at).await,
         }
     }
@@ -124,12 +124,13 @@ impl Site {
         self.request(&what, async move { operators.request_host(Request::new(request)).await }).await
     }
 
-    /// An operator does not wait for a host's state. The site refuses that for a host with an instance.
-    async fn switch_power(&mut self, at: usize) -> Result<()> {
+    /// An operator does not wait for a host's state. For a host with an instance, that has to be approved.
+    pub(crate) async fn switch_power(&mut self, at: usize, is_approved: bool) -> Result<()> {
         let host = self.hosts[at].name.clone();
         let operation = if self.chance(70) { "power_cycle" } else { "bmc_reset" };
         let what = format!("an operator asks for {operation} of {host}");
-        let arguments = [("operation", operation), ("immediate", "true")];
+        let arguments =
+            [("operation", operation), ("immediate", "true"), ("approved", if is_approved { "true" } else { "false" })];
         let arguments = arguments.into_iter().map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
         let request = HostRequest { host, kind: "maintenance".to_owned(), arguments, ..Default::default() };
         let operators = self.controller.operators.clone();

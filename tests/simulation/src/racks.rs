@@ -76,6 +76,8 @@ impl Site {
         let is_complete = has_logins && record.dpus.len() == self.specs[at].dpus.len();
         let is_released = record.instance.as_ref().is_some_and(|instance| instance.deletion_requested_at.is_some());
         match state {
+            // Only a power operation fails without a cause.
+            "Failed" if is_complete && record.life.failure.is_none() => self.switch_power(at, true).await,
             "Failed" if is_complete => self.ask_for(at, "retry").await,
             "Assigned/Failed" | DECOMMISSIONED => self.ask_for(at, "force_delete").await,
             _ if is_released && record.life.outcome.reason.contains("retry") => self.ask_for(at, "retry").await,
