@@ -20,7 +20,7 @@ const BLOCK_BYTES: u64 = BLOCK as u64;
 const PARTS: u64 = 126;
 const OVERWRITE_CHUNK: usize = 4 << 20;
 /// So much of each end of a blank volume is zeros. Partition tables and the signatures of file systems lie there.
-const END_BYTES: u64 = 1 << 20;
+pub(crate) const END_BYTES: u64 = 1 << 20;
 
 /// An open volume.
 pub(crate) struct Blocks {

@@ -2,8 +2,9 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
-    fs, io,
-    os::unix::net::UnixStream,
+    fs::{self, File},
+    io,
+    os::unix::{fs::FileExt as _, net::UnixStream},
     path::{Path, PathBuf},
     sync::{
         Arc, Mutex, PoisonError,
@@ -19,7 +20,7 @@ use super::{
     fake_cards::{self, FakeCard, FakeCards},
     fake_installation,
     fake_tpm::FakeTpm,
-    hardware::{self, DRIVE_BYTES, DRIVES, FIRST_GPU, VOLUME_BYTES},
+    hardware::{self, DRIVE_BYTES, DRIVES, FIRST_GPU, LARGE_VOLUME_BYTES, VOLUME_BYTES},
 };
 use crate::{
     inventory,
@@ -49,6 +50,7 @@ pub struct FakeMachine {
     root: PathBuf,
     serial: String,
     files: Arc<BTreeMap<String, Vec<u8>>>,
+    volume_bytes: u64,
     cards: FakeCards,
     fault: Arc<Mutex<Option<Fault>>>,
     lacks_gpu: Arc<AtomicBool>,
@@ -76,6 +78,7 @@ impl FakeMachine {
             root: directory,
             serial,
             files,
+            volume_bytes: VOLUME_BYTES,
             cards: FakeCards::default(),
             fault: Arc::default(),
             lacks_gpu: Arc::default(),
@@ -118,6 +121,14 @@ impl FakeMachine {
         Self { files: Arc::new(files), ..self.clone() }
     }
 
+    /// Returns the same machine with drives that are blank only after a real erasure. Each takes 2 MiB once it is cleaned.
+    #[must_use]
+    pub fn with_large_drives(&self) -> Self {
+        let mut files = (*self.files).clone();
+        files.extend(hardware::volume_sizes(LARGE_VOLUME_BYTES).map(|(path, text)| (path, text.into_bytes())));
+        Self { files: Arc::new(files), volume_bytes: LARGE_VOLUME_BYTES, ..self.clone() }
+    }
+
     /// Looks at its SuperNICs, or changes them.
     pub fn supernics<T>(&self, look: impl FnOnce(Vec<&mut FakeCard>) -> T) -> T {
         look(self.cards.all().values_mut().collect())
@@ -149,13 +160,27 @@ impl FakeMachine {
     /// If their files cannot be written.
     pub fn fill(&self) -> io::Result<()> {
         fs::create_dir_all(self.root.join("dev"))?;
-        self.volumes().try_for_each(|volume| fs::write(volume, [0xda; VOLUME_BYTES]))
+        let data = vec![0xda; usize::try_from(VOLUME_BYTES).map_err(io::Error::other)?];
+        let middle = (self.volume_bytes - VOLUME_BYTES) / 2;
+        for volume in self.volumes() {
+            let file = self.erase(&volume)?;
+            file.write_all_at(&data, 0)?;
+            file.write_all_at(&data, middle)?;
+        }
+        Ok(())
+    }
+
+    /// Makes a volume's file a sparse one of zeros.
+    fn erase(&self, volume: &Path) -> io::Result<File> {
+        let file = File::create(volume)?;
+        file.set_len(self.volume_bytes)?;
+        Ok(file)
     }
 
     /// Whether all drives are erased.
     #[must_use]
     pub fn is_blank(&self) -> bool {
-        self.volumes().all(|volume| fs::read(volume).is_ok_and(|bytes| bytes == [0; VOLUME_BYTES]))
+        self.volumes().all(|volume| fs::read(volume).is_ok_and(|bytes| bytes == vec![0; bytes.len()]))
     }
 
     /// Whether a drive has a downloaded image.
@@ -215,7 +240,7 @@ impl System for FakeMachine {
             ("nvme", ["id-ns", ..]) => return Ok(prints([&[0; 130][..], &[9, 0]].concat())),
             ("nvme", ["sanitize-log", ..]) => return Ok(prints([0xff, 0xff, 1, 0])),
             ("nvme", ["sanitize", ..]) if is_for_first && self.has(Fault::LyingDrive) => {}
-            ("nvme", ["sanitize", drive, ..]) => fs::write(format!("{drive}n1"), [0; VOLUME_BYTES])?,
+            ("nvme", ["sanitize", drive, ..]) => drop(self.erase(Path::new(&format!("{drive}n1")))?),
             ("mstflint", ["-d", address, rest @ ..]) => return Ok(self.cards.mstflint(address, rest)),
             ("efibootmgr", _) => return Ok(prints("BootOrder: 0001\nBoot0001* Rackgate instance\tHD(1,GPT)\n")),
             ("blockdev" | "dmidecode" | "hwclock" | "smartctl", _) => {}

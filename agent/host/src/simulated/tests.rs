@@ -1,5 +1,7 @@
 //! What the real steps make of a fake machine and its faults.
 
+use std::{fs::File, os::unix::fs::FileExt as _};
+
 use proto::forge::{
     forge_agent_control_response::{Action, Reset},
     machine_cleanup_info::CleanupResult,
@@ -7,8 +9,11 @@ use proto::forge::{
 use tempfile::TempDir;
 use types::installer::{FailureCause, Install, Report, Task};
 
-use super::{FakeMachine, Fault, Image, Request};
-use crate::{Call, fake::ID};
+use super::{
+    FakeMachine, Fault, Image, Request,
+    hardware::{DRIVES, LARGE_VOLUME_BYTES},
+};
+use crate::{Call, blocks::END_BYTES, fake::ID};
 
 fn machine(directory: &TempDir, fault: Option<Fault>) -> FakeMachine {
     let machine = FakeMachine::new(directory.path().join("host"), ID, "", "02:00:5e:00:00:01");
@@ -26,7 +31,7 @@ fn a_cleaning_tells_what_has_happened_to_the_drives() {
         (Some(Fault::HiddenDrive), CleanupResult::Ok, &[sanitize], false),
     ] {
         let directory = TempDir::new().unwrap();
-        let machine = machine(&directory, fault);
+        let machine = machine(&directory, fault).with_large_drives();
         let mut image = Image::discovery(&machine, ID.parse().unwrap(), true).unwrap();
         let cleaned = (0..10).find_map(|_| match image.go_on() {
             Request::Controller(Call::Cleaned(cleaned), _) => Some(cleaned),
@@ -37,6 +42,20 @@ fn a_cleaning_tells_what_has_happened_to_the_drives() {
         let used: Vec<_> = cleaned.wipe.iter().flat_map(|wipe| &wipe.disks).map(|disk| disk.method.as_str()).collect();
         assert_eq!((cleaned.result(), &used[..], machine.is_blank()), (result, methods, is_blank), "{fault:?}");
     }
+}
+
+#[test]
+fn zeros_over_the_ends_leave_the_data_of_a_large_drive() {
+    let directory = TempDir::new().unwrap();
+    let machine = machine(&directory, None).with_large_drives();
+    machine.fill().unwrap();
+    let zeros = vec![0; usize::try_from(END_BYTES).unwrap()];
+    for drive in DRIVES {
+        let volume = File::options().write(true).open(directory.path().join(format!("host/dev/{drive}n1"))).unwrap();
+        volume.write_all_at(&zeros, 0).unwrap();
+        volume.write_all_at(&zeros, LARGE_VOLUME_BYTES - END_BYTES).unwrap();
+    }
+    assert!(!machine.is_blank());
 }
 
 #[test]
