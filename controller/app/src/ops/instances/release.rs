@@ -12,11 +12,11 @@
 //! # Order of steps
 //!
 //! 1. Refuse if the instance is protected, or if an alert prevents its release.
-//! 2. Mark it, end its bill, detach its public addresses, and take back a network update that is under way.
+//! 2. Mark it, end its bill, detach its public addresses, and take back a network update or a stop that is under way.
 //! 3. For a repeated request, reduce a network that a DPU refuses, in place of steps 1 and 2.
 //! 4. Store the issue that comes with the request.
 
-use fleet::{Host, HostRecord, Instance};
+use fleet::{Host, HostRecord, Instance, RequestKind};
 use proto::forge;
 use rules::Prevented;
 use store::Tx;
@@ -29,6 +29,7 @@ use super::{
     reserved_labels::check_unprotected,
 };
 use crate::{
+    findings::OPERATOR_STOP,
     network::shuts_out_site_image,
     ops::{
         caller::{Caller, Permission},
@@ -72,6 +73,9 @@ impl Operations {
         if instance.deletion_requested_at.is_none() {
             self.check_releasable(caller, &record, &instance)?;
             begin_release(&mut tx, caller, &record.host, &mut instance, now).await?;
+            if has_open_stop(&record, &instance) {
+                tx.remove_request(&instance.host, RequestKind::Maintenance).await?;
+            }
         } else {
             if issue.is_some() {
                 // Unlike the release, its issue can be changed any number of times.
@@ -96,6 +100,14 @@ impl Operations {
         let refusal = self.refusal_for(caller, record, Prevented::Release, refusal);
         Err(OpError::FailedPrecondition(format!("instance {} cannot be released: {refusal}", instance.id)))
     }
+}
+
+/// Whether the tenant's own stop has yet to be carried out. The rules put a release first, so that request would outlast
+/// the instance, and turn the host off once it is free.
+fn has_open_stop(record: &HostRecord, instance: &Instance) -> bool {
+    let is_by_operator = OPERATOR_STOP.of(record).is_some_and(|stop| stop.value == instance.id);
+    let Some(request) = record.request(RequestKind::Maintenance) else { return false };
+    request.argument("operation") == Some("power_off") && request.at >= instance.created_at && !is_by_operator
 }
 
 /// Marks an instance as released, and ends what need not wait for its DPUs.
