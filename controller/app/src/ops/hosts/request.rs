@@ -86,6 +86,8 @@ async fn note_interruption(tx: &mut Tx, record: &HostRecord, asked: &Request) ->
     let what = match (asked.kind, asked.argument("operation")) {
         (RequestKind::Maintenance, Some("power_off")) => {
             tx.put_finding(&record.host.id, &OPERATOR_STOP.finding(&instance.id, now)).await?;
+            // An open restart would power the host on again.
+            tx.remove_request(&record.host.id, RequestKind::InstanceReboot).await?;
             "stop"
         }
         (RequestKind::Maintenance, Some("power_on")) => "start",

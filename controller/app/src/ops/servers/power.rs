@@ -14,7 +14,8 @@
 //!
 //! 1. Find the server among those that the caller sees, and read it again in the transaction.
 //! 2. Refuse if it is being released, if its host is busy, or if the rules are too old to follow the power state.
-//! 3. Store the request, unless it is pending already or would stop a server that is off.
+//! 3. For a stop, drop an open restart, which would power the server on again.
+//! 4. Store the request, unless it is pending already or would stop a server that is off.
 
 use fleet::{HostRecord, Instance, Request, RequestKind};
 use proto::tenants::{Server, ServerRef};
@@ -69,8 +70,9 @@ impl Operations {
             return Err(OpError::FailedPrecondition(why.to_owned()).into());
         }
 
+        let drops_restart = !is_on && tx.remove_request(&instance.host, RequestKind::InstanceReboot).await?;
         let stops_stopped_server = !is_on && Power::of(&record, &rules, now) == Power::Off;
-        if pending.is_some() || stops_stopped_server {
+        if !drops_restart && (pending.is_some() || stops_stopped_server) {
             drop(tx);
         } else {
             let cause = if is_on { "start requested" } else { "stop requested" };
