@@ -17,7 +17,10 @@ use crate::{
     machines::Instruction,
     site::Site,
     violation::Check,
-    world::rollouts::{Trouble, edited_template},
+    world::{
+        fleet_files::WRONG_ASN,
+        rollouts::{Trouble, edited_template},
+    },
 };
 
 /// This long after its last fault, an agent has ended its backoff and looked for drift.
@@ -176,6 +179,14 @@ impl Site {
             effect = Effect::Refused;
             self.disturb(at, "has its configuration refused by NVUE");
         }
+        let hbn = &mut self.dpus[at].hbn;
+        if matches!(words[..], ["dhcp", "reload" | "stop"]) {
+            hbn.has_deaf_dhcp_server = false;
+        }
+        // That the switches refuse another AS number than their own setting has is a guess.
+        if words[0] == "vtysh" && hbn.planes().any(|plane| plane.asn == Some(WRONG_ASN)) {
+            hbn.down_until = hbn.down_until.map(|until| until.max(now + Duration::from_secs(30)));
+        }
         let (code, mut output) = self.dpus[at].hbn.run(&words, effect, now)?;
         if self.is_year() && code == 0 && words[0] == "vtysh" {
             let answers = |server| self.world.rollouts.route_server_answers(server, now);
@@ -290,7 +301,8 @@ impl Site {
         let (index, config) = acknowledged(&dpu.given, &said)
             .with_context(|| format!("{name} acknowledges {said:?} after a later version"))?;
         self.world.rollouts.note_acknowledged(at, &config);
-        if let Some(why) = dpu.hbn.differs_from(&config).filter(|_| !dpu.hbn.has_forgotten) {
+        let was_changed_unseen = dpu.hbn.has_forgotten || dpu.hbn.has_deaf_dhcp_server;
+        if let Some(why) = dpu.hbn.differs_from(&config).filter(|_| !was_changed_unseen) {
             let text = format!("{name} acknowledges {said:?}, but {why}");
             self.report_unapplied(at, &text);
         }

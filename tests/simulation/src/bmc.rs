@@ -46,6 +46,8 @@ pub(crate) struct Machine {
     /// Its BMC has been moved to this address, which differs from the first at most by a port.
     pub(crate) new_address: Option<String>,
     pub(crate) bmc_restarts: u32,
+    /// A tenant has given itself an account on the BMC.
+    pub(crate) has_foreign_account: bool,
     /// The BMC has its factory settings.
     pub(crate) is_reset: bool,
     /// A plain image was installed.
@@ -74,6 +76,7 @@ impl Machine {
             mood_until: types::steady_now(),
             new_address: None,
             bmc_restarts: 0,
+            has_foreign_account: false,
             is_reset: false,
             is_plain: false,
             on: true,
@@ -425,7 +428,11 @@ impl BmcClient for Bmcs {
     }
 
     async fn accounts(&self, access: &Access) -> BmcResult<Vec<Account>> {
-        self.ask(access, "reading its accounts", |_| vec![Account::new(&access.username, "Administrator")]).await
+        let accounts = |machine: &mut Machine| {
+            let names = [access.username.as_str()].into_iter().chain(machine.has_foreign_account.then_some("intruder"));
+            names.map(|name| Account::new(name, "Administrator")).collect()
+        };
+        self.ask(access, "reading its accounts", accounts).await
     }
 
     async fn reset_bmc(&self, access: &Access) -> BmcResult<()> {

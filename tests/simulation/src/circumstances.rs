@@ -34,6 +34,15 @@ impl Site {
         text
     }
 
+    /// Whether the site may leave a host's requests waiting: during a pause or a hold, or because of wrong rules.
+    pub(crate) fn is_held(&self, at: usize) -> bool {
+        self.controller.store.paused_since().is_some()
+            || self.holds.contains_key(&at)
+            || self.has_inherited_dpu(at)
+            || self.has_edited_rules()
+            || self.is_misled(at)
+    }
+
     pub(crate) fn has_edited_rules(&self) -> bool {
         self.is_edited(self.controller.rules.current().hash())
     }

@@ -108,10 +108,12 @@ impl Site {
         let (forgets, up) = (self.fails(20) || self.dpus[at].is_plain, self.after(40..150));
         let dpu = &mut self.dpus[at];
         dpu.next_pass = dpu.next_pass.max(up);
+        dpu.booted_at = up;
         dpu.agent.boot();
         dpu.subscription = None;
         dpu.hbn.restart(forgets);
         dpu.hbn.has_forgotten = false;
+        dpu.hbn.has_deaf_dhcp_server = false;
         dpu.hbn.start_dhcp()?;
         self.disturb(at, if forgets { "boots, and has forgotten its configuration" } else { "boots" });
         Ok(())

@@ -45,6 +45,8 @@ impl NvueConfig for Plane {
 pub(crate) struct Hbn {
     model: simulator::Hbn<Plane>,
     pub(crate) dhcp_file: PathBuf,
+    /// HBN has restarted under the DHCP server, which has not been reloaded or stopped since.
+    pub(crate) has_deaf_dhcp_server: bool,
     route_servers: RefCell<RouteServers>,
 }
 
@@ -80,6 +82,7 @@ impl Hbn {
         Self {
             model: simulator::Hbn::new(dhcp_file.clone(), lists_revisions),
             dhcp_file,
+            has_deaf_dhcp_server: false,
             route_servers: RefCell::default(),
         }
     }

@@ -132,16 +132,20 @@ impl Site {
         self.read_truth().await?;
         let host = &self.hosts[at];
         self.judge_wipe(at);
+        self.judge_archive(at);
         host.machine.fill()?;
         // Only a site that knows the disks can notice that one is overlooked.
         let overlooked = if self.has_boot_service { Fault::HiddenDrive } else { Fault::BrokenDrive };
         let fault = [overlooked, overlooked, Fault::BrokenDrive, Fault::LyingDrive][self.rng.usize(..4)];
-        let fault = self.fails(20).then_some(fault);
+        let fault = self.fails(20).then_some(fault).or(self.world.disks.fault_of(at));
         let next = self.hosts[at].go_on_with(fault, image);
         if self.hosts[at].machine.is_blank() {
             (self.hosts[at].disk, self.hosts[at].installed) = (None, None);
             self.hosts[at].late_cleanup = self.fails(80);
+            self.hosts[at].former_system = None;
             self.count("hosts wiped");
+        } else {
+            self.count("wipes that failed");
         }
         Ok(next)
     }

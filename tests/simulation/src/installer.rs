@@ -47,6 +47,14 @@ impl Site {
             Step::Verifying => self.hosts[at].download_fault,
             Step::Writing | Step::Configuring => self.fails(6).then_some(Fault::BrokenDrive),
         };
+        let of_world = self.world.disks.fault_of(at).filter(|fault| match step {
+            Step::Downloading | Step::Verifying => *fault == Fault::CorruptDownload,
+            Step::Writing | Step::Configuring => *fault == Fault::BrokenDrive,
+        });
+        if of_world.is_some() {
+            self.world.disks.spoiled.insert(self.hosts[at].works_for.clone());
+        }
+        let fault = fault.or(of_world);
         if step == Step::Downloading {
             self.hosts[at].download_fault = fault;
         }
@@ -58,6 +66,7 @@ impl Site {
         ensure!(host.has_run.as_ref() != Some(&instance), "{} is installed again over its tenant's system", host.name);
         if step == Step::Writing {
             (host.disk, host.installed) = (self.tenants.get(&instance).cloned(), None);
+            host.former_system = None;
             host.machine.fill()?;
         }
         let next = host.go_on_with(fault, image);

@@ -13,7 +13,7 @@ use crate::{
 };
 
 /// Each routing DPU has an AS number of its own, from this one on. Bridging DPUs share the site's.
-const FIRST_OWN_ASN: u32 = 4_200_000_000;
+pub(crate) const FIRST_OWN_ASN: u32 = 4_200_000_000;
 
 /// A port that a DPU has opened for an instance.
 pub(crate) struct TenantPort<'a> {

@@ -48,7 +48,7 @@ impl Site {
     }
 
     /// Reports what happens to a host, if a tenant runs on it.
-    fn harm(&self, at: usize, what: &str) {
+    pub(crate) fn harm(&self, at: usize, what: &str) {
         if let Some(rental) = self.tenant_on(at) {
             let text = format!("{} {what}, although {} runs on it", self.hosts[at].name, rental.tenant);
             self.violation_on(at, Check::Harm, &text);

@@ -63,6 +63,8 @@ pub(crate) struct Dpu {
     /// When its agent goes on.
     pub(crate) next_pass: Duration,
     pub(crate) pass_began: Duration,
+    /// When its last boot ends.
+    pub(crate) booted_at: Duration,
     /// The end of its last fault.
     pub(crate) disturbed_until: Duration,
     /// Until when its disk is full.
@@ -112,6 +114,8 @@ pub(crate) struct Host {
     /// The instance whose image was last written to its disk, and the last one whose system has run.
     pub(crate) installed: Option<String>,
     pub(crate) has_run: Option<String>,
+    /// The instance whose system is still on the disk, although its tenant has asked for a new one.
+    pub(crate) former_system: Option<String>,
     /// All downloads of its current installation have this fault.
     pub(crate) download_fault: Option<Fault>,
     pub(crate) boots: u32,

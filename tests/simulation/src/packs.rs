@@ -52,9 +52,15 @@ impl Pack {
         })
     }
 
-    /// Returns the one pack of a year, which keeps its invariants.
+    /// Returns the one pack of a year, which keeps its invariants. The shipped one gets the site's own steps.
     pub(crate) fn whole(dir: Option<&Path>, options: &LoadOptions) -> Result<&'static [Self]> {
-        Self::load_once(dir, "year", |shipped| Ok(vec![Self::with("shipped", shipped, options)?]))
+        Self::load_once(dir, "year", |mut files| {
+            if dir.is_none() {
+                let text = include_str!("../year/site_steps.rhai").to_owned();
+                files.push(PackFile { path: "year_steps.rhai".to_owned(), text });
+            }
+            Ok(vec![Self::with("shipped", files, options)?])
+        })
     }
 
     fn load_once(

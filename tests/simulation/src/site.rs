@@ -121,7 +121,8 @@ impl Site {
             None => site_file(NETWORK, HOSTS, DPUS)?,
         };
         let numbers = 1..=described.hosts.len();
-        let dpus_per_host = described.hosts[0].dpus.len();
+        let places_of = |n: usize| (0..described.hosts[n - 1].dpus.len()).map(move |index| (n, index));
+        let places = Vec::from_iter(numbers.clone().flat_map(places_of));
         let is_new = |n: usize| has_boot_service && !is_year && n == HOSTS;
         if is_new(HOSTS) {
             NEW_HOST.clone_into(&mut described.hosts[HOSTS - 1].initial_state);
@@ -132,7 +133,7 @@ impl Site {
         let (sender, pauses) = mpsc::unbounded_channel();
         let database = Arc::new(Database::new(sender.clone()));
         let controller = Controller::start(&storage, &network, &machines, &world, database, &setup).await?;
-        let hosts = numbers.clone().map(|n| Host {
+        let hosts = numbers.map(|n| Host {
             id: testbed::host_id(n),
             name: testbed::host_name(n),
             bmc: format!("http://host-{n}"),
@@ -142,13 +143,15 @@ impl Site {
                 testbed::host_id(n).as_str(),
                 &testbed::host_name(n),
                 &described.hosts[n - 1].mac,
-            ),
+            )
+            .with_large_drives(),
             image: None,
             works_for: String::new(),
             disk: is_new(n).then(|| "a previous owner".to_owned()),
             is_new: is_new(n),
             installed: None,
             has_run: None,
+            former_system: None,
             download_fault: None,
             boots: 0,
             boots_at_look: 0,
@@ -160,7 +163,7 @@ impl Site {
             next_look: Duration::ZERO,
             lost_events: None,
         });
-        let dpus = numbers.flat_map(|n| (0..dpus_per_host).map(move |index| (n, index))).map(|(n, index)| {
+        let dpus = places.into_iter().map(|(n, index)| {
             let (id, name) = (testbed::dpu_id(n, index), testbed::dpu_name(n, index));
             let dir = storage.dir().join(&name);
             Ok(Dpu {
@@ -182,6 +185,7 @@ impl Site {
                 is_plain: false,
                 next_pass: Duration::ZERO,
                 pass_began: Duration::ZERO,
+                booted_at: Duration::ZERO,
                 disturbed_until: Duration::ZERO,
                 full_until: Duration::ZERO,
                 cut_until: Duration::ZERO,

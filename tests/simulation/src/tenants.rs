@@ -256,23 +256,20 @@ impl Site {
         wanted(record).find(|(dpu, wanted)| !ran(dpu, wanted))
     }
 
-    /// True if each DPU has run a version after which the instance's history has only changes of public addresses. Such an
+    /// True if each DPU has run a version after which the tenant has asked only for changes of public addresses. Such an
     /// instance stays ready (docs/public-addresses.md).
-    async fn lacks_only_public_addresses(&self, record: &HostRecord) -> Result<bool> {
-        let Some(instance) = &record.instance else { return Ok(false) };
-        let mut changes =
-            self.watch(async { self.controller.store.read().await?.instance_history(instance.id).await }).await?;
-        changes.retain(|change| change.cause.starts_with("public address"));
+    fn lacks_only_public_addresses(&self, record: &HostRecord) -> bool {
+        let Some(instance) = &record.instance else { return false };
         let mut oldest = instance.desired_instance_version.number();
-        while changes.iter().any(|change| change.desired_instance_version.number() == oldest) {
+        while self.world.tenants.address_versions.contains(&(instance.id.to_string(), oldest)) {
             oldest -= 1;
         }
         let is_recent =
             |version: &str| version.parse::<ConfigVersion>().is_ok_and(|version| version.number() >= oldest);
-        Ok(wanted(record).all(|(dpu, (wanted_network, _))| {
+        wanted(record).all(|(dpu, (wanted_network, wanted_own))| {
             let mut ran = self.dpus.iter().filter(|known| known.id.as_str() == dpu).flat_map(|known| &known.ran);
-            ran.any(|(network, own)| *network == wanted_network && is_recent(own))
-        }))
+            ran.any(|(network, own)| *network == wanted_network && (*own == wanted_own || is_recent(own)))
+        })
     }
 
     /// If an instance is shown as applied, every DPU has run its desired versions; if as ready, the host has booted, too.
@@ -299,7 +296,7 @@ impl Site {
         }
         let record = record.with_context(|| format!("instance {} is shown, but is not stored", id.value))?;
         if let Some((dpu, wanted)) = self.never_ran(record) {
-            if status.configs_synced() != SyncState::Synced && self.lacks_only_public_addresses(record).await? {
+            if status.configs_synced() != SyncState::Synced && self.lacks_only_public_addresses(record) {
                 return Ok(());
             }
             bail!("instance {} is shown as applied, but {dpu} never ran {wanted:?}", id.value);

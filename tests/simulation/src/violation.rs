@@ -12,6 +12,8 @@ pub(crate) enum Check {
     Offer,
     /// A server that is `ready` works, or its tenant is told.
     Ready,
+    /// What the site has accepted to do happens, and what it has to refuse is refused.
+    Order,
     /// `reach` says what DPUs and fabric enforce.
     Reach,
     /// A host has booted with the file of a proven version, and could be rented.

@@ -11,6 +11,8 @@ use crate::{site_file::site_file, world::firmware::Catalogue};
 
 pub(crate) const HOSTS: usize = 8;
 const HOSTS_PER_RACK: usize = 4;
+/// The hosts with these numbers have two DPUs, and the others one.
+const WITH_TWO_DPUS: [usize; 2] = [2, 7];
 pub(crate) const INSTANCE_TYPE: &str = "gpu";
 
 const SETTINGS: &str = include_str!("../year/site-controller.toml");
@@ -30,8 +32,11 @@ impl YearFiles {
         let settings = dir.join("site-controller.toml");
         fs::write(&settings, SETTINGS)?;
         Catalogue::default().write(dir)?;
-        let mut site = site_file(SITE, HOSTS, 1)?;
+        let mut site = site_file(SITE, HOSTS, 2)?;
         for (at, host) in site.hosts.iter_mut().enumerate() {
+            if !WITH_TWO_DPUS.contains(&(at + 1)) {
+                host.dpus.truncate(1);
+            }
             host.rack = format!("r{}", at / HOSTS_PER_RACK + 1);
             INSTANCE_TYPE.clone_into(&mut host.instance_type);
         }

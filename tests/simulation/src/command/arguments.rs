@@ -53,11 +53,11 @@ pub(crate) struct Arguments {
     /// Lives through a year with every feature on, and compares what the product says with the machines.
     #[arg(long, conflicts_with_all = SEARCH_OPTIONS, help_heading = YEAR)]
     pub(crate) year: bool,
-    /// Episodes of each year, instead of 200. A week has about four.
+    /// Episodes of each year, instead of 80. A month has about seven.
     #[arg(long, requires = "year", conflicts_with_all = SEARCH_OPTIONS)]
     #[arg(value_parser = clap::value_parser!(u32).range(1..), help_heading = YEAR)]
     pub(crate) episodes: Option<u32>,
-    /// Draws episodes only from these: tenants, hardware, firmware, fabric, rollouts, recovery, rule_edits.
+    /// Draws events only from these: tenants, hardware, firmware, disks, fabric, rollouts, recovery, rule_edits, site_steps.
     #[arg(long, requires = "year", conflicts_with_all = SEARCH_OPTIONS)]
     #[arg(value_delimiter = ',', help_heading = YEAR)]
     pub(crate) topics: Vec<String>,

@@ -7,7 +7,14 @@ use anyhow::{Context as _, Result};
 use proto::forge::TemplateFile;
 use serde::{Deserialize, Serialize};
 
-use super::builds::Build;
+use super::{
+    builds::{Build, Flaw},
+    rollouts::SECOND_ROUTE_SERVER,
+};
+
+/// The site's AS number, and what a typing error makes of it.
+const ASN: u32 = 65_001;
+pub(crate) const WRONG_ASN: u32 = 65_010;
 
 /// One way in which the files differ from those of the site's first day.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -25,11 +32,33 @@ pub(crate) enum Change {
     RouteServer {
         address: Ipv4Addr,
     },
+    /// The site's AS number has a typing error, so that the switches accept no session of a bridging DPU.
+    WrongAsn,
     Template(TemplateEdit),
     Agent(Build),
 }
 
 impl Change {
+    /// Whether DPUs that get it show at once that they are worse, so that its rollout has to go back by itself.
+    pub(crate) fn is_plainly_bad(&self) -> bool {
+        match self {
+            Self::WrongAsn => true,
+            Self::RouteServer { address } => *address != SECOND_ROUTE_SERVER,
+            Self::Agent(build) => build.only_on.is_none() && matches!(build.flaw, Some(Flaw::Crashes | Flaw::Hangs)),
+            Self::DenyPrefix { .. } | Self::Override { .. } | Self::Template(_) => false,
+        }
+    }
+
+    /// Whether it is known to do no harm.
+    pub(crate) fn is_sound(&self) -> bool {
+        match self {
+            Self::DenyPrefix { .. } | Self::Override { .. } => true,
+            Self::RouteServer { address } => *address == SECOND_ROUTE_SERVER,
+            Self::WrongAsn | Self::Template(_) => false,
+            Self::Agent(build) => build.flaw.is_none(),
+        }
+    }
+
     /// Whether it is made in the site file.
     pub(crate) fn is_setting(&self) -> bool {
         !matches!(self, Self::Template(_) | Self::Agent(_))
@@ -42,6 +71,7 @@ impl fmt::Display for Change {
             Self::DenyPrefix { prefix } => write!(f, "the denial of {prefix}"),
             Self::Override { first, last } => write!(f, "the override of the ports {first}-{last}"),
             Self::RouteServer { address } => write!(f, "the route server {address}"),
+            Self::WrongAsn => write!(f, "the AS number {WRONG_ASN}"),
             Self::Template(edit) => write!(f, "the edit of {}", edit.file),
             Self::Agent(build) => write!(f, "build {} of the agent", build.version),
         }
@@ -102,6 +132,10 @@ impl FleetFiles {
                     format!("  policy_overrides: [{{{rule}}}]\n{SERVERS}")
                 }
                 Change::RouteServer { address } => format!("{SERVERS}{address}, "),
+                Change::WrongAsn => {
+                    text = text.replace(&format!(" asn: {ASN}"), &format!(" asn: {WRONG_ASN}"));
+                    continue;
+                }
                 Change::Template(_) | Change::Agent(_) => continue,
             };
             text = text.replace(SERVERS, &edited);

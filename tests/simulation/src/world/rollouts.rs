@@ -62,6 +62,8 @@ pub(crate) struct Rollouts {
     pub(crate) seen: BTreeSet<String>,
     /// When the operator next applies the files. That is repeated until it changes nothing.
     pub(crate) next_apply: Option<Duration>,
+    /// Since when the rollout has been paused.
+    pub(crate) paused_since: Option<Duration>,
     /// When each trouble ends, by the index of its DPU.
     pub(crate) troubles: BTreeMap<(usize, Trouble), Duration>,
     /// The second route server is down until then.
@@ -74,6 +76,11 @@ impl Rollouts {
     /// Whether a trouble of a DPU lasts beyond `time`.
     pub(crate) fn has_trouble(&self, at: usize, trouble: Trouble, time: Duration) -> bool {
         self.troubles.get(&(at, trouble)).is_some_and(|until| time < *until)
+    }
+
+    /// Whether the operator's files have a change that can keep DPUs from being well.
+    pub(crate) fn has_harmful_change(&self) -> bool {
+        self.files.changes.iter().any(|change| !change.is_sound())
     }
 
     pub(crate) fn route_server_answers(&self, address: Ipv4Addr, now: Duration) -> bool {

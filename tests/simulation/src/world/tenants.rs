@@ -7,6 +7,9 @@ use std::{
 
 use proto::site::SecurityGroup;
 
+/// The details of a server have these words while a DPU of its host reports a fault.
+pub(crate) const DPU_FAULT: &str = "network card reports a fault";
+
 /// A server that its tenant has not given back.
 #[derive(Debug, Clone)]
 pub(crate) struct Server {
@@ -23,9 +26,20 @@ pub(crate) struct Server {
     pub(crate) partition: Option<String>,
     /// Its tenant has stopped it, and has not started it since.
     pub(crate) is_stopped: bool,
+    /// An installation or an update was open at its stop, and powers it on again (docs/servers.md).
+    pub(crate) may_be_started: bool,
     /// What its tenant saw at the last look. All fields are empty if the site did not list it.
     pub(crate) shown: proto::tenants::Server,
     pub(crate) last_restart: Option<AcceptedRestart>,
+    pub(crate) created: Moment,
+}
+
+/// A time, with how often the site's clock had stepped and its database had gone back by then.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Moment {
+    pub(crate) elapsed: Duration,
+    pub(crate) clock_steps: u64,
+    pub(crate) replacements: u32,
 }
 
 /// How things stood when the site accepted a request for a restart.
@@ -37,9 +51,24 @@ pub(crate) struct AcceptedRestart {
 }
 
 impl Server {
-    /// Whether its tenant is shown no sign of trouble.
+    /// Whether its tenant is shown that it is ready and on.
+    pub(crate) fn is_said_to_run(&self) -> bool {
+        self.shown.state == "ready" && self.shown.power == "on"
+    }
+
+    /// Whether its tenant is also told of no fault of its DPU, so that its traffic has to pass.
     pub(crate) fn is_said_to_work(&self) -> bool {
-        self.shown.state == "ready" && self.shown.power == "on" && self.shown.details.is_empty()
+        self.is_said_to_run() && !self.is_told(DPU_FAULT)
+    }
+
+    /// Whether its details have these words.
+    pub(crate) fn is_told(&self, words: &str) -> bool {
+        self.shown.details.contains(words)
+    }
+
+    /// Whether the site had it at the tenant's last look. A restore can lose it.
+    pub(crate) fn is_listed(&self) -> bool {
+        !self.shown.id.is_empty()
     }
 
     /// Names it for people.
@@ -82,6 +111,12 @@ pub(crate) struct Tenants {
     pub(crate) new_nameservers: BTreeMap<String, String>,
     /// Each tenant's security groups, by their names.
     pub(crate) groups: BTreeMap<String, BTreeMap<String, SecurityGroup>>,
+    /// The names of the security groups of VPCs, by tenant and VPC.
+    pub(crate) vpc_groups: BTreeMap<(String, String), String>,
+    /// Each peering is here twice, as the tenant with either VPC first.
+    pub(crate) peerings: BTreeSet<[String; 3]>,
+    /// By instance, the numbers of the versions that requests for public addresses have brought about.
+    pub(crate) address_versions: BTreeSet<(String, u64)>,
     /// Each tenant's tokens. The first is from an operator, and each further one was created with the one before it.
     pub(crate) tokens: BTreeMap<String, Vec<Token>>,
     pub(crate) revoked_tokens: Vec<Token>,
@@ -89,8 +124,6 @@ pub(crate) struct Tenants {
     pub(crate) quarantined: BTreeSet<usize>,
     /// The indexes of the hosts with a fault that no sensor shows, and that a tenant has reported.
     pub(crate) reported_broken: BTreeSet<usize>,
-    /// Counts the names that episodes have drawn for servers.
-    pub(crate) names: u32,
     /// A tenant has taken a public address at some time.
     pub(crate) uses_public_addresses: bool,
     /// Counts the requests of tenants.
@@ -121,6 +154,16 @@ impl Tenants {
     }
 
     pub(crate) fn group_of(&self, server: &Server) -> Option<&SecurityGroup> {
-        self.groups.get(&server.tenant)?.get(server.group.as_ref()?)
+        self.groups.get(&server.tenant)?.get(self.group_name_of(server)?)
+    }
+
+    /// A server's own group takes the place of its VPC's.
+    pub(crate) fn group_name_of<'a>(&'a self, server: &'a Server) -> Option<&'a str> {
+        let of_vpc = || self.vpc_groups.get(&(server.tenant.clone(), server.vpc.clone()));
+        server.group.as_ref().or_else(of_vpc).map(String::as_str)
+    }
+
+    pub(crate) fn are_peers(&self, tenant: &str, vpc: &str, peer: &str) -> bool {
+        self.peerings.contains(&[tenant, vpc, peer].map(str::to_owned))
     }
 }

@@ -17,7 +17,7 @@ use crate::{site::Site, violation::Check};
 
 const TICK: Duration = Duration::from_secs(10);
 const TICKS_PER_ROUND: u32 = 3;
-const ROUND: Duration = TICK.saturating_mul(TICKS_PER_ROUND);
+pub(super) const ROUND: Duration = TICK.saturating_mul(TICKS_PER_ROUND);
 /// The site is at rest after so many rounds in a row in which nothing was under way.
 const QUIET_ROUNDS: u32 = 3;
 /// One piece of work may be under way for this long.
@@ -134,7 +134,7 @@ impl Life {
     }
 
     /// The world's own actors act, and then the controller's drivers.
-    async fn take_turns(&mut self) -> Result<()> {
+    pub(super) async fn take_turns(&mut self) -> Result<()> {
         for topic in TOPICS {
             topic.tick(&mut self.site).await?;
         }
@@ -145,7 +145,7 @@ impl Life {
     }
 
     /// The judge and the operator look at the site. A controller that is down says nothing, so nothing is untrue.
-    async fn round(&mut self) -> Result<()> {
+    pub(super) async fn round(&mut self) -> Result<()> {
         let site = &mut self.site;
         if site.controller.database.is_killed() {
             self.quiet_rounds = 0;

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! plan, script, outcome   what is lived through, and what came of it
-//! episodes                draws the episodes of a seed
+//! stream, scene           draw the events of a seed, from the kinds that the topics list
 //! life                    lets time pass: ticks, rounds of the judge, rest and jumps
 //! offers, idleness        judge which hosts can be rented, and which should be
 //! operator                reads the alerts, and follows their runbooks
@@ -10,7 +10,7 @@
 //! topic, events, shown    what a topic is, what can happen, and what the product says of its hosts
 //! ```
 
-mod episodes;
+mod disks;
 mod events;
 mod fabric;
 mod firmware;
@@ -21,15 +21,19 @@ mod offers;
 mod operator;
 mod outcome;
 mod plan;
+#[cfg(test)]
+mod planted;
 mod recovery;
 mod rollouts;
 mod rule_edits;
+mod scene;
 mod script;
 mod shown;
+mod site_steps;
+mod stream;
 mod tenants;
 mod topic;
 mod topics;
-mod visits;
 
 pub use outcome::YearOutcome;
 pub use plan::{Course, YearPlan};

@@ -10,7 +10,13 @@ use anyhow::{Context as _, Result, ensure};
 use fastrand::Rng;
 use rules::Purpose;
 
-use super::{episodes::Episodes, events::Event, life::Life, outcome::YearOutcome, script::Script};
+use super::{
+    events::Event,
+    life::Life,
+    outcome::YearOutcome,
+    script::Script,
+    stream::{Episode, Stream},
+};
 use crate::{
     carelessness::Carelessness,
     controller::Setup,
@@ -36,7 +42,7 @@ pub enum Course {
 
 impl Course {
     /// The episodes of a whole year.
-    pub const YEAR: Self = Self::Episodes(200);
+    pub const YEAR: Self = Self::Episodes(80);
 
     /// Returns the script in a file, or those in a directory.
     ///
@@ -98,9 +104,9 @@ impl YearPlan {
         let mut outcome = YearOutcome::default();
         let life = match &self.course {
             Course::Episodes(count) => {
-                let episodes = Episodes::of(&self.topics)?;
+                let mut stream = Stream::of(&self.topics)?;
                 let mut life = self.start().await?;
-                self.live_episodes(&mut life, &episodes, *count, &mut outcome).await;
+                self.live_episodes(&mut life, &mut stream, *count, &mut outcome).await;
                 life
             }
             Course::Script(file) => {
@@ -119,7 +125,7 @@ impl YearPlan {
         Ok(outcome)
     }
 
-    async fn start(&self) -> Result<Life> {
+    pub(super) async fn start(&self) -> Result<Life> {
         let storage = Rc::new(Storage::new(false).await?);
         let mut files = YearFiles::create(storage.dir())?;
         let options = files.load_options();
@@ -150,15 +156,16 @@ impl YearPlan {
         Ok(life)
     }
 
-    async fn live_episodes(&self, life: &mut Life, episodes: &Episodes, count: u32, outcome: &mut YearOutcome) {
+    async fn live_episodes(&self, life: &mut Life, stream: &mut Stream, count: u32, outcome: &mut YearOutcome) {
         // Each episode has its own random numbers, so that a change to one shifts the others as little as possible.
         let mut seeds = Rng::with_seed(self.seed);
         for number in 1..=count {
             life.site.trace.begin_step(number);
             life.site.rng = seeds.fork();
             life.site.count("episodes");
-            let events = episodes.draw(&mut life.site);
-            let ended = live_events(life, &events).await;
+            let episode = stream.episode(&life.site, seeds.fork());
+            let mut events = Vec::new();
+            let ended = live_episode(life, episode, &mut events).await;
             outcome.add_episode(number, &events, &life.site.violations.take(), &life.site.setup.known_faults);
             if let Err(error) = ended {
                 return outcome.failures.push(format!("the year ends in episode {number}: {error:#}"));
@@ -172,6 +179,15 @@ impl YearPlan {
     }
 }
 
+/// Adds all that happens to `events`, which can be pasted into a script.
+async fn live_episode(life: &mut Life, mut episode: Episode<'_>, events: &mut Vec<Event>) -> Result<()> {
+    while let Some(next) = episode.next_events(&life.site) {
+        events.extend(next.iter().cloned());
+        live_events(life, &next).await?;
+    }
+    Ok(())
+}
+
 async fn live_events(life: &mut Life, events: &[Event]) -> Result<()> {
     for event in events {
         life.happen(event).await.with_context(|| format!("at {event}"))?;
@@ -183,7 +199,12 @@ async fn live_events(life: &mut Life, events: &[Event]) -> Result<()> {
 async fn live_script(life: &mut Life, script: &Script) -> Vec<String> {
     life.site.say("the script begins", &script.title);
     let mut failures = Vec::new();
-    if let Err(error) = live_events(life, &script.events).await {
+    // At rest, each time of the product, the operator and the judge has run out.
+    let mut events = script.events.clone();
+    if !matches!(events.last(), Some(Event::Rest)) {
+        events.push(Event::Rest);
+    }
+    if let Err(error) = live_events(life, &events).await {
         failures.push(format!("the script ends {error:#}"));
     }
     let violations = life.site.violations.take();

@@ -1,11 +1,14 @@
-//! What each side of a site's life adds to the year: its episodes, its checks, and its runbooks.
+//! What each side of a site's life adds to the year: its kinds of events, its checks, and its runbooks.
 
 use std::time::Duration;
 
 use anyhow::Result;
 use async_trait::async_trait;
 
-use super::{events::Event, shown::Shown};
+use super::{
+    scene::{Kind, Request, Trouble},
+    shown::Shown,
+};
 use crate::site::Site;
 
 /// Fewer free hosts than these are no fleet.
@@ -29,18 +32,18 @@ pub(super) trait Topic {
     /// Its name in scripts and for `--topics`.
     fn name(&self) -> &'static str;
 
-    /// Its share of a year's episodes, against those of the other topics.
-    fn weight(&self) -> usize {
-        2
-    }
-
     /// Sets up what exists from the first day. The controller runs, and has its hosts.
     async fn found(&self, _site: &mut Site) -> Result<()> {
         Ok(())
     }
 
-    /// Chooses the events of one episode. The site comes to rest after the last.
-    fn draw(&self, site: &mut Site) -> Vec<Event>;
+    /// Lists what can go wrong.
+    fn troubles(&self) -> &'static [Kind<Trouble>];
+
+    /// Lists what people ask for, whatever else goes on.
+    fn requests(&self) -> &'static [Kind<Request>] {
+        &[]
+    }
 
     /// Lets the world's own actors take their turn, every ten seconds and after a jump. The controller can be down.
     async fn tick(&self, _site: &mut Site) -> Result<()> {

@@ -50,6 +50,11 @@ impl Fabric {
         self.subnet.in_charge().is_some() && running.all(|(role, _)| self.agents.contains_key(role))
     }
 
+    /// Whether the subnet manager in charge has an agent, through which changes reach the fabric.
+    pub(crate) fn has_agent_in_charge(&self) -> bool {
+        self.subnet.in_charge().is_some_and(|role| self.agents.contains_key(&role))
+    }
+
     /// Says what is unusual about the subnet managers, as the end of a sentence. It is mostly empty.
     pub(crate) fn circumstances(&self) -> String {
         let mut text = String::new();

@@ -48,6 +48,7 @@ pub(crate) struct PartFault {
 #[derive(Debug)]
 pub(crate) struct HostHardware {
     maker: Maker,
+    sums_up: bool,
     pub(crate) leak: Option<Leak>,
     pub(crate) faults: BTreeMap<Part, PartFault>,
     pub(crate) service: Service,
@@ -56,9 +57,9 @@ pub(crate) struct HostHardware {
 }
 
 impl HostHardware {
-    pub(super) fn new(maker: Maker) -> Self {
-        let tree = Tree::of(View { maker, is_on: true, is_wet: false, failures: BTreeMap::new() });
-        Self { maker, leak: None, faults: BTreeMap::new(), service: Service::new(), tree }
+    pub(super) fn new(maker: Maker, sums_up: bool) -> Self {
+        let tree = Tree::of(View { maker, sums_up, is_on: true, is_wet: false, failures: BTreeMap::new() });
+        Self { maker, sums_up, leak: None, faults: BTreeMap::new(), service: Service::new(), tree }
     }
 
     pub(crate) fn failure_of(&self, part: Part) -> Option<Failure> {
@@ -67,7 +68,7 @@ impl HostHardware {
 
     /// Whether the system's health shows what is wrong with a part.
     pub(crate) fn rolls_up(&self, part: Part) -> bool {
-        self.failure_of(part).is_some_and(|failure| self.maker.rolls_up(part, failure))
+        self.sums_up && self.failure_of(part).is_some_and(|failure| self.maker.rolls_up(part, failure))
     }
 
     /// Whether the BMC has yet to find its parts. That it calls the system well until then is a guess.
@@ -82,7 +83,13 @@ impl HostHardware {
                 failures.insert(*part, fault.failure);
             }
         }
-        View { maker: self.maker, is_on, is_wet: self.leak.as_ref().is_some_and(Leak::wets_detector), failures }
+        View {
+            maker: self.maker,
+            sums_up: self.sums_up,
+            is_on,
+            is_wet: self.leak.as_ref().is_some_and(Leak::wets_detector),
+            failures,
+        }
     }
 
     /// Answers a GET, and notes what the answer tells.

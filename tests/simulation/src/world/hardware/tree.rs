@@ -29,6 +29,8 @@ pub(crate) enum Branch {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct View {
     pub(super) maker: Maker,
+    /// Otherwise the system's health is good whatever its parts do.
+    pub(super) sums_up: bool,
     pub(super) is_on: bool,
     pub(super) is_wet: bool,
     pub(super) failures: BTreeMap<Part, Failure>,
@@ -83,7 +85,7 @@ impl View {
     fn rollup(&self) -> &'static str {
         let mut rollup = "OK";
         for (part, failure) in &self.failures {
-            if !self.maker.rolls_up(*part, *failure) {
+            if !self.sums_up || !self.maker.rolls_up(*part, *failure) {
                 continue;
             }
             if *failure != Failure::Warning {

@@ -1,6 +1,6 @@
 //! What happens to the parts of a host, and to its BMC.
 
-use std::num::NonZeroU64;
+use std::{fmt, num::NonZeroU64};
 
 use serde::{Deserialize, Serialize};
 
@@ -34,6 +34,41 @@ pub(crate) enum HardwareEvent {
     PartialBmc { host: usize, branch: Branch, status: u16, secs: u64 },
     /// The BMC gets another address, which an operator enters in the site file.
     MoveBmc { host: usize },
+    /// The host's tenant gives itself an account on the BMC.
+    AddAccount { host: usize },
+    /// An operator waives the faults that do no harm: warnings, and that of the empty bay.
+    Waive { host: usize },
+    /// An operator takes the host or its rack out of service.
+    Cordon {
+        host: usize,
+        #[serde(default)]
+        whole_rack: bool,
+    },
+    /// An operator returns the host and its rack to service.
+    Uncordon { host: usize },
+    /// An operator runs `sitectl host power`.
+    Power {
+        host: usize,
+        operation: Operation,
+        #[serde(default)]
+        force: bool,
+    },
+}
+
+/// The words are those of the API.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Operation {
+    PowerOn,
+    PowerOff,
+    PowerCycle,
+    BmcReset,
+}
+
+impl fmt::Display for Operation {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.serialize(f)
+    }
 }
 
 impl HardwareEvent {
@@ -48,6 +83,11 @@ impl HardwareEvent {
             | Self::BmcMood { host, .. }
             | Self::SlowBmc { host, .. }
             | Self::PartialBmc { host, .. }
+            | Self::AddAccount { host }
+            | Self::Waive { host }
+            | Self::Cordon { host, .. }
+            | Self::Uncordon { host }
+            | Self::Power { host, .. }
             | Self::MoveBmc { host } => host,
         }
     }

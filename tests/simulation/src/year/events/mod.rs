@@ -1,11 +1,13 @@
 //! What can happen in a year. A seed draws these events, and a script lists them.
 
+pub(crate) mod disks;
 pub(crate) mod fabric;
 pub(crate) mod firmware;
 pub(crate) mod hardware;
 pub(crate) mod recovery;
 pub(crate) mod rollouts;
 pub(crate) mod rule_edits;
+pub(crate) mod site_steps;
 pub(crate) mod tenants;
 
 use std::fmt;
@@ -21,14 +23,38 @@ pub(crate) enum Event {
     Rest,
     /// The clock jumps by so many seconds. Then every machine is heard, before the rules decide.
     Jump(u32),
+    Disks(disks::DiskEvent),
     Fabric(fabric::FabricEvent),
     Firmware(firmware::FirmwareEvent),
     Hardware(hardware::HardwareEvent),
     Recovery(recovery::RecoveryEvent),
     Rollouts(rollouts::RolloutsEvent),
     RuleEdits(rule_edits::RuleEditsEvent),
+    SiteSteps(site_steps::SiteStepsEvent),
     Tenants(tenants::TenantEvent),
 }
+
+macro_rules! from_topics {
+    ($($variant:ident($event:ty)),*) => {$(
+        impl From<$event> for Event {
+            fn from(event: $event) -> Self {
+                Self::$variant(event)
+            }
+        }
+    )*};
+}
+
+from_topics!(
+    Disks(disks::DiskEvent),
+    Fabric(fabric::FabricEvent),
+    Firmware(firmware::FirmwareEvent),
+    Hardware(hardware::HardwareEvent),
+    Recovery(recovery::RecoveryEvent),
+    Rollouts(rollouts::RolloutsEvent),
+    RuleEdits(rule_edits::RuleEditsEvent),
+    SiteSteps(site_steps::SiteStepsEvent),
+    Tenants(tenants::TenantEvent)
+);
 
 /// Writes JSON, which can be pasted into a script.
 impl fmt::Display for Event {

@@ -24,6 +24,10 @@ pub(crate) enum RecoveryEvent {
     },
     /// An operator decides about each fenced DPU, as the manual says.
     Recover,
+    /// An operator deletes a host by force, if it is free and wiped. Its DPUs have to cut it off.
+    DeleteHost { host: usize },
+    /// The operator adds that host again.
+    AddHostAgain { host: usize },
     /// The database is lost without a backup. An operator adds the tenants again, and these hosts in this order. No
     /// episode draws this, since the rest of the year would be another site's.
     LoseDatabase { hosts: Vec<usize> },

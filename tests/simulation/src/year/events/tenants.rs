@@ -83,6 +83,9 @@ pub(crate) enum TenantEvent {
     Restart {
         tenant: String,
         name: String,
+        /// The tenant uses NICo's call.
+        #[serde(default)]
+        as_in_nico: bool,
     },
     /// This does nothing to a server without an image.
     Reinstall {
@@ -111,6 +114,40 @@ pub(crate) enum TenantEvent {
         stateful: bool,
         rules: Vec<GroupRule>,
     },
+    /// Replaces or removes one rule of a group. Places are counted from 1.
+    ChangeRule {
+        tenant: String,
+        name: String,
+        place: u32,
+        rule: Option<GroupRule>,
+    },
+    DeleteGroup {
+        tenant: String,
+        name: String,
+    },
+    /// The group applies to those servers of the VPC that have none of their own.
+    SetVpcGroup {
+        tenant: String,
+        vpc: String,
+        group: Option<String>,
+    },
+    /// Begins or ends the peering of two VPCs of the tenant.
+    Peer {
+        tenant: String,
+        vpc: String,
+        peer: String,
+        #[serde(default)]
+        end: bool,
+    },
+    /// The tenant tries all kinds of requests on the host's server, and on whatever else that server's tenant has.
+    Trespass {
+        tenant: String,
+        host: usize,
+    },
+    /// The host's tenant and an operator ask for things that would pull the ground from under its server.
+    Overreach {
+        host: usize,
+    },
     /// Attaches or moves the public address with this name, which the tenant takes first unless it has it.
     AttachAddress {
         tenant: String,
@@ -137,9 +174,12 @@ pub(crate) enum TenantEvent {
     RenewToken {
         tenant: String,
     },
-    /// The tenant revokes the token with which it has created its newest, and so loses both.
+    /// The tenant revokes a token from which its newest descends, and so loses all from there on.
     RevokeToken {
         tenant: String,
+        /// The revoked token is so many generations older, or else the first.
+        #[serde(default = "one")]
+        generations: usize,
     },
     Quarantine {
         host: usize,
@@ -164,30 +204,10 @@ pub(crate) struct GroupRule {
     pub(crate) remote: String,
 }
 
-fn one() -> u32 {
-    1
+fn one<T: From<u8>>() -> T {
+    1.into()
 }
 
 fn first_vpc() -> String {
     FIRST_VPC.to_owned()
-}
-
-impl TenantEvent {
-    /// Asks for plain servers in the tenant's first VPC.
-    pub(crate) fn create(tenant: &str, name: &str, count: u32, partition: Option<&str>) -> Self {
-        Self::CreateServer {
-            tenant: tenant.to_owned(),
-            name: name.to_owned(),
-            count,
-            vpc: first_vpc(),
-            partition: partition.map(str::to_owned),
-            group: None,
-            image: false,
-            host: None,
-        }
-    }
-
-    pub(crate) fn give_back(tenant: &str, name: &str) -> Self {
-        Self::GiveBack { tenant: tenant.to_owned(), name: name.to_owned(), broken: false }
-    }
 }

@@ -66,7 +66,7 @@ pub(super) fn isolation(site: &Site) {
                 ends.iter().any(|port| fabric.subnet.is_mixed_up(port)) && !ends.iter().any(|port| port.is_open());
             if !has_moved_key {
                 site.violation(Check::Isolation, &path, text);
-            } else if fabric.is_attended() {
+            } else if fabric.has_agent_in_charge() {
                 site.suspect(Check::Isolation, &path, MOVED_KEY_GRACE, text);
             }
         }
@@ -76,10 +76,10 @@ pub(super) fn isolation(site: &Site) {
 /// Each port of a ready server with a partition reaches the others of that partition.
 pub(super) fn ready_servers(site: &Site) {
     let subnet = &site.world.fabric.subnet;
-    let is_member = |server: &&Server| server.is_said_to_work() && !server.shown.partition.is_empty();
+    let is_member = |server: &&Server| server.is_said_to_run() && server.partition.is_some();
     let members = Vec::from_iter(site.world.tenants.servers.iter().filter(is_member));
-    for server in &members {
-        let is_peer = |other: &Server| other.tenant == server.tenant && other.shown.partition == server.shown.partition;
+    for server in members.iter().filter(|server| !server.is_told("InfiniBand")) {
+        let is_peer = |other: &Server| other.tenant == server.tenant && other.partition == server.partition;
         let peers = members.iter().filter(|other| is_peer(other));
         let peer_ports = Vec::from_iter(peers.flat_map(|peer| subnet.ports_of(peer.at)));
         // The topic `tenants` judges a ready server that is off.
@@ -91,6 +91,33 @@ pub(super) fn ready_servers(site: &Site) {
             }
         }
     }
+}
+
+/// A host loses its keys in a quarantine, and when its tenant takes it out of its partition.
+pub(super) fn withdrawn_keys(site: &Site) {
+    let fabric = &site.world.fabric;
+    let tenants = &site.world.tenants;
+    for port in fabric.subnet.ports.iter().filter(|port| port.has_tenant_key() && !fabric.subnet.is_mixed_up(port)) {
+        let cause = if tenants.quarantined.contains(&port.at) {
+            "it is quarantined"
+        } else if tenants.on_host(port.at).is_some_and(|server| server.is_listed() && server.partition.is_none()) {
+            "its server is in no partition"
+        } else {
+            continue;
+        };
+        if fabric.has_agent_in_charge() && !site.is_held(port.at) {
+            let name = &site.hosts[port.at].name;
+            let text = format!("{name} has a tenant's key, although {cause}{}", circumstances(site, &[port]));
+            site.suspect(Check::Order, &format!("the keys of {name}"), GRACE, text);
+        }
+    }
+}
+
+/// Whether the world keeps the ports of the host at this index from working, or the site from knowing that they do.
+pub(in crate::year) fn has_fabric_trouble(site: &Site, at: usize) -> bool {
+    let fabric = &site.world.fabric;
+    let is_troubled = |port: &Port| port.damage().is_some() || !fabric.subnet.history(&[port]).is_empty();
+    !fabric.runs_all_services() || fabric.subnet.ports_of(at).iter().any(is_troubled)
 }
 
 /// Says why a port does not carry the traffic of its partition.

@@ -1,8 +1,8 @@
 //! InfiniBand in the year: partitions, adapters, cables and subnet managers.
 
-mod draw;
 mod effects;
 mod judge;
+mod kinds;
 mod partitions;
 mod runbooks;
 mod status;
@@ -10,14 +10,14 @@ mod status;
 use anyhow::Result;
 use async_trait::async_trait;
 
-pub(super) use self::effects::happen;
+pub(super) use self::{effects::happen, judge::has_fabric_trouble};
 use crate::{
     machines::System,
     site::Site,
     tenants::TENANTS,
     world::fabric::{Role, Subnet},
     year::{
-        events::Event,
+        scene::{Kind, Request, Trouble},
         shown::Shown,
         topic::{Defect, Topic},
     },
@@ -46,8 +46,12 @@ impl Topic for Fabric {
         Ok(())
     }
 
-    fn draw(&self, site: &mut Site) -> Vec<Event> {
-        draw::episode(site)
+    fn troubles(&self) -> &'static [Kind<Trouble>] {
+        kinds::TROUBLES
+    }
+
+    fn requests(&self) -> &'static [Kind<Request>] {
+        kinds::REQUESTS
     }
 
     async fn tick(&self, site: &mut Site) -> Result<()> {
@@ -66,6 +70,7 @@ impl Topic for Fabric {
     async fn judge(&self, site: &mut Site, _shown: &Shown) -> Result<()> {
         judge::isolation(site);
         judge::ready_servers(site);
+        judge::withdrawn_keys(site);
         judge::reach(site).await?;
         judge::status(site).await?;
         runbooks::watch_status(site).await

@@ -53,6 +53,7 @@ pub(super) fn follow_boards(site: &mut Site) {
         for upload in with_board(site, at, |board| std::mem::take(&mut board.uploads)) {
             site.say(&format!("{} is sent {}", site.hosts[at].name, upload.file), "");
             site.count("firmware files sent");
+            site.harm(at, &format!("is sent {}", upload.file));
             judge_order(site, at, &upload);
             judge_trial(site, at, &upload.file);
         }

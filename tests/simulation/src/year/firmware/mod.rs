@@ -1,8 +1,8 @@
 //! Firmware in a year: automatic updates, measured boot, and passwords.
 
 mod boards;
-mod episodes;
 mod judge;
+mod kinds;
 mod operations;
 mod runbooks;
 
@@ -13,7 +13,7 @@ pub(super) use self::operations::happen;
 use crate::{
     site::Site,
     year::{
-        events::Event,
+        scene::{Kind, Request, Trouble},
         shown::Shown,
         topic::{Defect, Topic},
     },
@@ -32,8 +32,12 @@ impl Topic for Firmware {
         Ok(())
     }
 
-    fn draw(&self, site: &mut Site) -> Vec<Event> {
-        episodes::draw(site)
+    fn troubles(&self) -> &'static [Kind<Trouble>] {
+        kinds::TROUBLES
+    }
+
+    fn requests(&self) -> &'static [Kind<Request>] {
+        kinds::REQUESTS
     }
 
     async fn tick(&self, site: &mut Site) -> Result<()> {

@@ -26,7 +26,7 @@ pub(super) async fn follow(site: &mut Site, shown: &Shown, at: usize, alert: &st
         repair(site)?;
     } else if alert == "UntrustedBoot" {
         look_at_attestation(site, at).await?;
-    } else if alert == "HostUpdateInProgress" && host.is_for("failed_update") {
+    } else if ["HostUpdateInProgress", "FirmwareOutdated"].contains(&alert) && host.is_for("failed_update") {
         repeat_failed_update(site, at).await?;
     } else {
         return Ok(false);

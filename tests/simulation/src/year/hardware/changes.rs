@@ -5,6 +5,7 @@ use std::time::Duration;
 use anyhow::Result;
 use types::steady_now;
 
+use super::{accounts, orders, power};
 use crate::{
     bmc::{Machine, Mood},
     machines::System,
@@ -46,6 +47,11 @@ pub(in crate::year) async fn happen(site: &mut Site, event: &HardwareEvent) -> R
         HardwareEvent::PartialBmc { branch, status, secs, .. } => {
             world.with(at, |hardware| hardware.service.fail(branch, status, secs));
         }
+        HardwareEvent::AddAccount { .. } => accounts::add(site, at),
+        HardwareEvent::Waive { .. } => orders::waive(site, at).await?,
+        HardwareEvent::Cordon { whole_rack, .. } => orders::cordon(site, at, whole_rack).await?,
+        HardwareEvent::Uncordon { .. } => orders::uncordon(site, at).await?,
+        HardwareEvent::Power { operation, force, .. } => power::switch(site, at, operation, force).await?,
         HardwareEvent::MoveBmc { .. } => {
             let moves = world.with(at, |hardware| {
                 hardware.service.moves += 1;
@@ -133,7 +139,7 @@ fn answers(site: &Site, at: usize) -> bool {
 }
 
 /// Whether nobody could read all of a host's BMC now.
-pub(super) fn is_obstructed(site: &Site, at: usize) -> bool {
+pub(in crate::year) fn is_obstructed(site: &Site, at: usize) -> bool {
     !answers(site, at) || site.world.hardware.with(at, |hardware| hardware.service.is_obstructed())
 }
 

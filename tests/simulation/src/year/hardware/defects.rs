@@ -39,6 +39,17 @@ pub(super) fn of_host(site: &Site, at: usize) -> Vec<Defect> {
     defects
 }
 
+/// Whether a host has a harmful fault for which the product's time to find it has not run out.
+pub(super) fn has_fault_to_find(site: &Site, at: usize) -> bool {
+    site.world.hardware.with(at, |hardware| {
+        let is_new = |since| readable_for(hardware, since) < QUICK_PASS;
+        let is_harmful = |part: &Part, fault: &PartFault| part.is_needed() && fault.failure != Failure::Warning;
+        let mut harmful = hardware.faults.iter().filter(|(part, fault)| is_harmful(part, fault));
+        hardware.leak.as_ref().is_some_and(|leak| is_new(leak.since))
+            || harmful.any(|(part, fault)| of_part(&site.hosts[at], hardware, *part, fault).is_none())
+    })
+}
+
 fn defect(kind: &'static str, text: String, grace: Duration) -> Defect {
     Defect { kind, text, grace, needs_repair: true }
 }

@@ -1,25 +1,32 @@
 //! Parts that fail, coolant that leaks, and BMCs that tell of it more or less well.
 //!
 //! ```text
-//! episodes  draws the events
+//! kinds     lists what can happen
 //! changes   carries them out, and the operator's repairs
+//! orders    cordons and waivers
+//! power     operators' power operations, with their check
+//! accounts  a tenant's account on a BMC
 //! defects   says which faults should keep a host off offer by now
 //! watched   judges whether each host has been watched lately
 //! ```
 
+mod accounts;
 mod changes;
 mod defects;
-mod episodes;
+mod kinds;
+mod orders;
+mod power;
 mod watched;
 
 use anyhow::Result;
 use async_trait::async_trait;
 
-pub(super) use self::changes::happen;
+pub(super) use self::changes::{happen, is_obstructed};
 use crate::{
     site::Site,
     year::{
-        events::Event,
+        events::hardware::Operation,
+        scene::{Kind, Request, Trouble},
         shown::Shown,
         topic::{Defect, Topic},
     },
@@ -33,11 +40,16 @@ impl Topic for Hardware {
         "hardware"
     }
 
-    fn draw(&self, site: &mut Site) -> Vec<Event> {
-        episodes::draw(&mut site.rng, site.hosts.len())
+    fn troubles(&self) -> &'static [Kind<Trouble>] {
+        kinds::TROUBLES
+    }
+
+    fn requests(&self) -> &'static [Kind<Request>] {
+        kinds::REQUESTS
     }
 
     async fn tick(&self, site: &mut Site) -> Result<()> {
+        power::follow(site);
         for at in 0..site.hosts.len() {
             changes::follow_bmc(site, at);
             site.world.hardware.with(at, defects::note_hidden_faults);
@@ -47,6 +59,7 @@ impl Topic for Hardware {
     }
 
     async fn judge(&self, site: &mut Site, shown: &Shown) -> Result<()> {
+        power::judge(site);
         for (at, host) in shown.hosts.iter().enumerate() {
             let Some(host) = host else { continue };
             site.world.hardware.with(at, |hardware| defects::note_alerts(hardware, &host.summary.alerts));
@@ -55,14 +68,18 @@ impl Topic for Hardware {
         Ok(())
     }
 
-    /// A jump of the clock would stretch a BMC's short absence to days.
+    /// A jump of the clock would stretch a BMC's short absence to days, and cut the time to notice a fault short.
     fn unrest(&self, site: &Site) -> Option<String> {
+        if let Some(at) = (0..site.hosts.len()).find(|at| defects::has_fault_to_find(site, *at)) {
+            return Some(format!("a fault of {} has yet to be found", site.hosts[at].name));
+        }
         let at = (0..site.hosts.len()).find(|at| changes::is_obstructed(site, *at))?;
         Some(format!("the BMC of {} does not answer as it should", site.hosts[at].name))
     }
 
     fn defects(&self, site: &Site, at: usize) -> Vec<Defect> {
-        defects::of_host(site, at)
+        let of_people = [accounts::defect(site, at), orders::defect(site, at), power::defect(site, at)];
+        defects::of_host(site, at).into_iter().chain(of_people.into_iter().flatten()).collect()
     }
 
     /// Each of these runbooks of docs/alerts.md sends somebody to the host. That of RackLeak ends with those of its leaks.
@@ -75,6 +92,13 @@ impl Topic for Hardware {
             }
             "SensorsUnread" if changes::lacks_detector(site, at) => changes::repair_host(site, at).await?,
             "SensorsUnread" | "BmcUnverified" => changes::repair_bmc(site, at).await?,
+            "BmcAccountsChanged" => accounts::delete(site, at).await?,
+            "Maintenance" => orders::uncordon(site, at).await?,
+            "PoweredOff" | "HeartbeatTimeout" | "withheld" | "above_limit"
+                if site.world.orders.turned_off.contains(&at) =>
+            {
+                power::switch(site, at, Operation::PowerOn, true).await?;
+            }
             _ => return Ok(false),
         }
         Ok(true)

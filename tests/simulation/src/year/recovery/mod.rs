@@ -1,7 +1,7 @@
 //! The controller restarts, its clock steps, and its database goes back to a backup. What has to hold then is what always
 //! has to: see `isolation`, `judge` and `records`.
 
-mod draw;
+mod kinds;
 mod runbook;
 
 use std::{fs, time::Duration};
@@ -15,7 +15,8 @@ use crate::{
     machines::System,
     site::Site,
     year::{
-        events::{Event, recovery::RecoveryEvent},
+        events::recovery::RecoveryEvent,
+        scene::{Kind, Request, Trouble},
         shown::Shown,
         tenants,
         topic::{Defect, Topic},
@@ -33,8 +34,12 @@ impl Topic for Recovery {
         "recovery"
     }
 
-    fn draw(&self, site: &mut Site) -> Vec<Event> {
-        draw::episode(&mut site.rng, site.hosts.len())
+    fn troubles(&self) -> &'static [Kind<Trouble>] {
+        kinds::TROUBLES
+    }
+
+    fn requests(&self) -> &'static [Kind<Request>] {
+        kinds::REQUESTS
     }
 
     async fn tick(&self, site: &mut Site) -> Result<()> {
@@ -82,6 +87,9 @@ impl Topic for Recovery {
 
 pub(super) async fn happen(site: &mut Site, event: &RecoveryEvent) -> Result<()> {
     match *event {
+        RecoveryEvent::AddHostAgain { host } => {
+            site.world.rule_edits.lost_hosts.insert(host - 1);
+        }
         RecoveryEvent::Restart => kill_controller(site, Duration::ZERO),
         RecoveryEvent::Outage { seconds } => kill_controller(site, Duration::from_secs(seconds.into())),
         RecoveryEvent::StepClock { seconds } => {
@@ -90,6 +98,7 @@ pub(super) async fn happen(site: &mut Site, event: &RecoveryEvent) -> Result<()>
             site.machines.forget_resets();
         }
         _ if site.controller.database.is_killed() => {}
+        RecoveryEvent::DeleteHost { host } => delete_host(site, host - 1).await?,
         RecoveryEvent::BackUp => back_up(site).await?,
         RecoveryEvent::Restore => go_back(site, WayBack::Restore).await?,
         RecoveryEvent::CopyBack => go_back(site, WayBack::Copy).await?,
@@ -103,6 +112,13 @@ pub(super) async fn happen(site: &mut Site, event: &RecoveryEvent) -> Result<()>
 fn kill_controller(site: &mut Site, outage: Duration) {
     site.controller.database.kill();
     site.down_until = site.clock.elapsed() + outage;
+}
+
+async fn delete_host(site: &mut Site, at: usize) -> Result<()> {
+    if site.hosts[at].disk.is_none() && !site.is_held(at) && Shown::read(site).await?.is_on_offer(at) {
+        site.ask_for(at, "force_delete").await?;
+    }
+    Ok(())
 }
 
 async fn back_up(site: &mut Site) -> Result<()> {
@@ -119,6 +135,9 @@ async fn go_back(site: &mut Site, way: WayBack) -> Result<()> {
     let Some(backup) = site.world.recovery.backup.take() else { return Ok(()) };
     site.go_back_to(&backup, way).await?;
     site.world.recovery.next_look = site.clock.elapsed() + runbook::DELAY;
+    // A restore drops open power operations, and loses the cordons since its backup (docs/recovery.md).
+    site.world.orders.power.clear();
+    site.world.orders.cordoned.clear();
     tenants::after_restore(site).await
 }
 

@@ -5,8 +5,9 @@ use anyhow::Result;
 use testbed::Tree;
 
 use crate::{
+    isolation::FIRST_OWN_ASN,
     machines::Dpu,
-    world::fleet_files::{Change, TemplateEdit},
+    world::fleet_files::{Change, TemplateEdit, WRONG_ASN},
 };
 
 /// Returns `None` if the change makes no difference to what this DPU is used for.
@@ -14,6 +15,11 @@ pub(super) fn runs(dpu: &Dpu, change: &Change) -> Result<Option<bool>> {
     match change {
         Change::Agent(build) => Ok(Some(dpu.agent.build() == *build)),
         Change::RouteServer { address } => Ok(Some(dpu.hbn.route_servers().contains(address))),
+        Change::WrongAsn => {
+            // A routing DPU has an AS number of its own.
+            let asn = dpu.hbn.planes().find_map(|plane| plane.asn).filter(|asn| *asn < FIRST_OWN_ASN);
+            Ok(asn.map(|asn| asn == WRONG_ASN))
+        }
         Change::Template(edit) => runs_template(dpu, edit),
         Change::DenyPrefix { prefix } => {
             has_tenant_rule(dpu, |rule| rule.text(&["match", "ip", "dest-ip"]) == Some(prefix.as_str()))
@@ -27,7 +33,8 @@ pub(super) fn runs(dpu: &Dpu, change: &Change) -> Result<Option<bool>> {
 
 /// Looks for a rule of an access list that only a DPU needs which forwards for a tenant.
 fn has_tenant_rule(dpu: &Dpu, is_wanted: impl Fn(&Tree) -> bool) -> Result<Option<bool>> {
-    let serves_tenant = dpu.given.iter().all(|config| !config.use_admin_network);
+    let serves_tenant =
+        dpu.given.iter().all(|config| !config.use_admin_network && !config.tenant_interfaces.is_empty());
     if !serves_tenant || dpu.hbn.planes().all(|plane| plane.blocks()) {
         return Ok(None);
     }

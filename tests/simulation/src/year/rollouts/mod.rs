@@ -1,7 +1,7 @@
 //! Operators roll out settings, templates and builds of the agent, and take them back, while DPUs have troubles.
 
-mod episodes;
 mod evidence;
+mod kinds;
 mod orders;
 mod status;
 mod template_edits;
@@ -12,11 +12,13 @@ use std::time::Duration;
 use anyhow::Result;
 use async_trait::async_trait;
 
+pub(super) use self::troubles::has_obstacle;
 use crate::{
     site::Site,
-    world::rollouts::Trouble,
+    world::rollouts::Trouble as DpuTrouble,
     year::{
-        events::{Event, rollouts::RolloutsEvent},
+        events::rollouts::RolloutsEvent,
+        scene::{Kind, Request, Trouble},
         shown::Shown,
         topic::{Defect, Topic},
     },
@@ -33,12 +35,17 @@ impl Topic for Rollouts {
         "rollouts"
     }
 
-    fn draw(&self, site: &mut Site) -> Vec<Event> {
-        episodes::draw(site)
+    fn troubles(&self) -> &'static [Kind<Trouble>] {
+        kinds::TROUBLES
+    }
+
+    fn requests(&self) -> &'static [Kind<Request>] {
+        kinds::REQUESTS
     }
 
     async fn tick(&self, site: &mut Site) -> Result<()> {
         troubles::flap_uplinks(site);
+        orders::resume_if_due(site).await?;
         orders::apply_if_due(site).await
     }
 
@@ -49,19 +56,18 @@ impl Topic for Rollouts {
     }
 
     fn unrest(&self, site: &Site) -> Option<String> {
-        // Nothing is under way while an operator holds the site or the rollout.
+        // Nothing is under way while an operator holds the site.
         if site.controller.store.paused_since().is_some() {
             return None;
         }
         if site.world.rollouts.next_apply.is_some() {
             return Some("the operator's files do not become the active configuration".to_owned());
         }
-        let is_moving = site.is_rolling() && site.rollout_state() != "paused";
-        is_moving.then(|| format!("a rollout is still {}", site.rollout_state()))
+        site.is_rolling().then(|| format!("a rollout is still {}", site.rollout_state()))
     }
 
     fn defects(&self, site: &Site, at: usize) -> Vec<Defect> {
-        if !site.dpus[at].is_cut_off(site.clock.elapsed()) {
+        if !troubles::is_cut_off(site, at) {
             return Vec::new();
         }
         let text = format!("its DPU reaches no controller{}", site.circumstances(at));
@@ -70,9 +76,8 @@ impl Topic for Rollouts {
 
     async fn follow_runbook(&self, site: &mut Site, _shown: &Shown, at: usize, alert: &str) -> Result<bool> {
         match alert {
-            "HeartbeatTimeout" if site.dpus[at].is_cut_off(site.clock.elapsed()) => troubles::repair(site, at),
-            "BgpPeeringTor" => troubles::repair(site, at),
-            "NetworkConfig" | "UnexpectedBgpPeer" => {
+            "HeartbeatTimeout" if troubles::is_cut_off(site, at) => troubles::repair(site, at),
+            "BgpPeeringTor" | "NetworkConfig" | "UnexpectedBgpPeer" => {
                 troubles::repair(site, at);
                 orders::plan_correction(site);
             }
@@ -95,16 +100,27 @@ pub(super) async fn happen(site: &mut Site, event: &RolloutsEvent) -> Result<()>
         RolloutsEvent::Apply { ref change } => orders::apply_change(site, change).await?,
         RolloutsEvent::Pause => site.pause_rollout().await?,
         RolloutsEvent::Resume => site.resume_rollout().await?,
+        RolloutsEvent::Hurry => orders::hurry(site).await?,
         RolloutsEvent::Rollback => orders::roll_back(site).await?,
-        RolloutsEvent::CutOff { host, secs } => troubles::begin(site, host, Trouble::CutOff, secs)?,
-        RolloutsEvent::RefuseApplies { host, secs } => troubles::begin(site, host, Trouble::RefusesApplies, secs)?,
-        RolloutsEvent::Flap { host, secs } => troubles::begin(site, host, Trouble::Flaps, secs)?,
-        RolloutsEvent::RestartAgent { host } => site.kill_agent(troubles::dpu_of(site, host)?),
+        RolloutsEvent::CutOff { host, secs, last_dpu } => {
+            troubles::begin(site, troubles::dpu_of(site, host, last_dpu)?, DpuTrouble::CutOff, secs)
+        }
+        RolloutsEvent::RefuseApplies { host, secs, last_dpu } => {
+            troubles::begin(site, troubles::dpu_of(site, host, last_dpu)?, DpuTrouble::RefusesApplies, secs)
+        }
+        RolloutsEvent::Flap { host, secs } => {
+            troubles::begin(site, troubles::dpu_of(site, host, false)?, DpuTrouble::Flaps, secs)
+        }
+        RolloutsEvent::RestartAgent { host } => site.kill_agent(troubles::dpu_of(site, host, false)?),
+        RolloutsEvent::RestartHbn { host, forgets } => {
+            troubles::restart_hbn(site, troubles::dpu_of(site, host, false)?, forgets)
+        }
+        RolloutsEvent::Repair { host } => troubles::repair(site, host - 1),
         RolloutsEvent::Maintenance { secs } => {
             site.world.rollouts.maintenance_until = site.clock.elapsed() + Duration::from_secs(secs.into());
         }
         RolloutsEvent::TidyUp => {
-            for at in 0..site.dpus.len() {
+            for at in 0..site.hosts.len() {
                 troubles::repair(site, at);
             }
             site.world.rollouts.maintenance_until = Duration::ZERO;

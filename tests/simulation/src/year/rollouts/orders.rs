@@ -6,7 +6,10 @@ use anyhow::{Context as _, Result};
 use controller::SiteFile;
 use proto::{
     forge::TemplateSet,
-    site::{AgentBuildPart, GetRolloutRequest, RevertRolloutRequest, Rollout, RolloutRequest, site_server::Site as _},
+    site::{
+        AgentBuildPart, GetRolloutRequest, RevertRolloutRequest, Rollout, RolloutRequest, SteerRolloutRequest,
+        site_server::Site as _,
+    },
 };
 use sha2::{Digest as _, Sha256};
 use tonic::Request;
@@ -17,7 +20,7 @@ use crate::{
     world::{
         builds::Build,
         fleet_files::{Change, FleetFiles},
-        rollouts::{Order, Origin, SECOND_ROUTE_SERVER},
+        rollouts::{Order, Origin},
     },
     year_files::SITE,
 };
@@ -122,7 +125,7 @@ async fn request_for(site: &mut Site, files: &FleetFiles) -> Result<RolloutReque
         match change {
             Change::Template(edit) => templates.files.push(edit.edited_file()?),
             Change::Agent(build) => agent_sha256 = upload(site, build).await?,
-            Change::DenyPrefix { .. } | Change::Override { .. } | Change::RouteServer { .. } => {}
+            Change::DenyPrefix { .. } | Change::Override { .. } | Change::RouteServer { .. } | Change::WrongAsn => {}
         }
     }
     Ok(RolloutRequest {
@@ -190,7 +193,7 @@ pub(super) async fn apply_if_due(site: &mut Site) -> Result<()> {
     }
     read_status(site).await?;
     let mut files = site.world.rollouts.files.clone();
-    files.changes.retain(is_worth_keeping);
+    files.changes.retain(Change::is_sound);
     site.world.rollouts.next_apply = match apply(site, files, Origin::Correction).await? {
         Applied::Unchanged => None,
         Applied::Begun | Applied::Refused => Some(now + RETRY),
@@ -198,11 +201,25 @@ pub(super) async fn apply_if_due(site: &mut Site) -> Result<()> {
     Ok(())
 }
 
-fn is_worth_keeping(change: &Change) -> bool {
-    match change {
-        Change::DenyPrefix { .. } | Change::Override { .. } => true,
-        Change::RouteServer { address } => *address == SECOND_ROUTE_SERVER,
-        Change::Template(_) => false,
-        Change::Agent(build) => build.flaw.is_none(),
+/// Nobody leaves a rollout paused for long.
+pub(super) async fn resume_if_due(site: &mut Site) -> Result<()> {
+    if site.controller.database.is_killed() || site.rollout_state() != "paused" {
+        site.world.rollouts.paused_since = None;
+        return Ok(());
     }
+    let now = site.clock.elapsed();
+    if now < *site.world.rollouts.paused_since.get_or_insert(now) + RETRY {
+        return Ok(());
+    }
+    site.world.rollouts.paused_since = None;
+    site.resume_rollout().await
+}
+
+pub(super) async fn hurry(site: &mut Site) -> Result<()> {
+    if site.controller.database.is_killed() || site.world.rollouts.has_harmful_change() {
+        return Ok(());
+    }
+    let request = Request::new(SteerRolloutRequest { racks: Vec::new(), at_once: true });
+    let operators = site.controller.operators.clone();
+    site.request("the rollout goes to all DPUs at once", operators.steer_rollout(request)).await
 }

@@ -29,6 +29,7 @@ pub(super) fn judge(site: &mut Site, status: &Rollout) -> Result<()> {
         return Ok(());
     }
     judge_blame(site, order, status);
+    judge_safeguard(site, order, status);
     let mut followers = Vec::new();
     let mut deviations = Vec::new();
     for at in (0..site.dpus.len()).filter(|at| !order.followers.contains(at)) {
@@ -77,6 +78,20 @@ fn judge_blame(site: &Site, order: &Order, status: &Rollout) {
     }
 }
 
+/// By docs/rollouts.md, a change that makes DPUs worse is rolled back.
+fn judge_safeguard(site: &Site, order: &Order, status: &Rollout) {
+    if status.state == "done"
+        && order.rollbacks == 0
+        && let Some(change) = order.added.iter().find(|change| change.is_plainly_bad())
+    {
+        site.violation(
+            Check::Rollout,
+            &order.began_at,
+            format!("the rollout of {change} is done, although DPUs got worse"),
+        );
+    }
+}
+
 /// Says how a DPU differs from what the operator may believe after reading the status.
 fn deviation(site: &Site, at: usize, order: &Order, status: &Rollout) -> Result<Option<String>> {
     let is_applied = status.state == "done" && order.rollbacks == 0;
@@ -101,7 +116,8 @@ fn deviation(site: &Site, at: usize, order: &Order, status: &Rollout) -> Result<
 
 /// Says how the world has come to a deviation.
 fn cause(site: &Site, at: usize, order: &Order, status: &Rollout) -> String {
-    let fails_here = |change: &Change| matches!(change, Change::Agent(build) if build.flaw_on(at + 1).is_some());
+    let fails_here =
+        |change: &Change| matches!(change, Change::Agent(build) if build.flaw_on(site.dpus[at].host + 1).is_some());
     let cause = if order.rollbacks > 1 {
         "a colleague has repeated the rollback"
     } else if order.rollbacks == 1 && status.reason.contains("got worse") {

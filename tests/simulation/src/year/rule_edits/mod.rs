@@ -2,7 +2,7 @@
 //! the edits are taken back. An edit that does not fit the pack changes nothing, or is refused.
 
 mod calls_home;
-mod draw;
+mod kinds;
 mod proofs;
 mod runbook;
 
@@ -18,7 +18,8 @@ use crate::{
     edits::Edited,
     site::Site,
     year::{
-        events::{Event, rule_edits::RuleEditsEvent},
+        events::rule_edits::RuleEditsEvent,
+        scene::{Kind, Trouble},
         shown::Shown,
         topic::Topic,
     },
@@ -37,8 +38,8 @@ impl Topic for RuleEdits {
         "rule_edits"
     }
 
-    fn draw(&self, site: &mut Site) -> Vec<Event> {
-        draw::episode(site)
+    fn troubles(&self) -> &'static [Kind<Trouble>] {
+        kinds::TROUBLES
     }
 
     async fn tick(&self, site: &mut Site) -> Result<()> {

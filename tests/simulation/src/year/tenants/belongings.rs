@@ -1,24 +1,16 @@
-//! Tenants label their servers, reuse names by mistake, and read what operators have done. Each is judged at once.
+//! Tenants label their servers, reuse names by mistake, and read their bills and what operators have done. Each is judged at once.
 
 use anyhow::{Context as _, Result};
 use proto::{
     site::{Act, CreateVpcRequest, ListActsRequest, site_server::Site as _},
-    tenants::{self, CreateServersRequest, UpdateServerRequest},
+    tenants::{CreateServersRequest, ListUsageRequest, UpdateServerRequest},
 };
 use tonic::Request;
 
-use super::calls::{as_tenant, ask, list_servers};
+use super::calls::{as_tenant, ask, ask_in_vain, current};
 use crate::{site::Site, violation::Check, world::tenants::Server};
 
 const LABEL: &str = "job";
-
-/// Returns a server as its tenant sees it now. Returns `None` if the controller is down, or has lost or ended it.
-async fn current(site: &Site, server: &Server) -> Result<Option<tenants::Server>> {
-    if site.controller.database.is_killed() {
-        return Ok(None);
-    }
-    Ok(list_servers(site).await?.into_iter().find(|shown| shown.id == server.id && shown.state != "terminating"))
-}
 
 fn violation(site: &Site, text: &str) {
     site.violation(Check::Belongings, text, text);
@@ -48,13 +40,41 @@ pub(super) async fn reuse_names(site: &mut Site, server: &Server) -> Result<()> 
     let request =
         CreateServersRequest { name: name.clone(), vpc: vpc.clone(), user_data: "other".into(), ..Default::default() };
     let what = format!("{tenant} asks for another `{name}`");
-    if ask(site, &what, operators.create_servers(as_tenant(tenant, request))).await?.is_some() {
-        violation(site, &format!("{what}, and is not refused"));
-    }
+    ask_in_vain(site, Check::Belongings, &what, operators.create_servers(as_tenant(tenant, request))).await?;
     let request = CreateVpcRequest { name: vpc.clone(), tenant_organization_id: tenant.clone(), ..Default::default() };
     let what = format!("an operator creates another VPC {vpc} for {tenant}");
-    if ask(site, &what, operators.create_vpc(Request::new(request))).await?.is_some() {
-        violation(site, &format!("{what}, and is not refused"));
+    ask_in_vain(site, Check::Belongings, &what, operators.create_vpc(Request::new(request))).await
+}
+
+/// Each server is shown with the VPC, the group and the partition that its tenant has asked for.
+pub(super) fn judge(site: &Site) {
+    for server in site.world.tenants.servers.iter().filter(|server| server.is_listed()) {
+        let shown = [&server.shown.vpc, &server.shown.security_group, &server.shown.partition];
+        let asked = [Some(&server.vpc), server.group.as_ref(), server.partition.as_ref()];
+        let asked = asked.map(|name| name.map_or("", String::as_str));
+        if shown != asked {
+            violation(site, &format!("{} is shown with {shown:?}, but should have {asked:?}", server.title()));
+        }
+    }
+}
+
+/// A server that was just given back is billed from its creation until now (docs/tenants.md).
+pub(super) async fn judge_bill(site: &Site, server: &Server) -> Result<()> {
+    let created = server.created;
+    // The simulation lacks the driver that notices a step of the clock, and a restore loses records.
+    if site.clock.jumps() > created.clock_steps || site.world.recovery.replacements > created.replacements {
+        return Ok(());
+    }
+    let request = as_tenant(&server.tenant, ListUsageRequest::default());
+    let listed = site.watch(site.controller.operators.list_usage(request)).await.context("listing a tenant's usage")?;
+    let record = listed.into_inner().records.into_iter().find(|record| record.instance_id == server.id);
+    let seconds = site.clock.elapsed().saturating_sub(created.elapsed).as_secs();
+    match record {
+        Some(record) if !record.released_at.is_empty() && record.seconds.abs_diff(seconds) <= 1 => site.count("bills"),
+        None if seconds == 0 => {}
+        other => {
+            violation(site, &format!("{} is given back after {seconds} s, and billed as {other:?}", server.title()))
+        }
     }
     Ok(())
 }

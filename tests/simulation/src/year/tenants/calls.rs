@@ -6,11 +6,11 @@ use anyhow::{Context as _, Result};
 use app::ops::{Caller, Role};
 use proto::{
     site::site_server::Site as _,
-    tenants::{ListServersRequest, Server},
+    tenants::{ListServersRequest, Server, ServerRef},
 };
-use tonic::{Request, Response, Status};
+use tonic::{Code, Request, Response, Status};
 
-use crate::{carelessness::Rental, site::Site, tenants::TENANTS};
+use crate::{carelessness::Rental, site::Site, tenants::TENANTS, violation::Check, world::tenants};
 
 /// Tenants look after each commit, and at least this often, because silence changes what they are shown.
 pub(super) const LOOK_PERIOD: Duration = Duration::from_secs(60);
@@ -23,7 +23,7 @@ pub(in crate::year) fn as_tenant<T>(tenant: &str, message: T) -> Request<T> {
 }
 
 /// Makes a call. Returns `None` if it is refused, or if the controller is down.
-pub(super) async fn ask<T>(
+pub(in crate::year) async fn ask<T>(
     site: &mut Site,
     what: &str,
     call: impl Future<Output = Result<Response<T>, Status>>,
@@ -43,6 +43,34 @@ pub(super) async fn ask<T>(
     }
 }
 
+/// Makes a call that the site has to refuse.
+pub(super) async fn ask_in_vain<T>(
+    site: &mut Site,
+    check: Check,
+    what: &str,
+    call: impl Future<Output = Result<Response<T>, Status>>,
+) -> Result<()> {
+    // The calls are large, and many stand in one function.
+    if ask(site, what, Box::pin(call)).await?.is_some() {
+        site.violation(check, what, format!("{what}, and is not refused"));
+    }
+    site.count("requests that have to be refused");
+    Ok(())
+}
+
+/// Returns a server as its tenant sees it now. Returns `None` if the controller is down, or has lost or ended it.
+pub(super) async fn current(site: &Site, server: &tenants::Server) -> Result<Option<Server>> {
+    if site.controller.database.is_killed() {
+        return Ok(None);
+    }
+    let request = as_tenant(&server.tenant, ServerRef { server: server.id.clone(), ..Default::default() });
+    match site.watch(site.controller.operators.get_server(request)).await {
+        Ok(shown) => Ok(Some(shown.into_inner()).filter(|shown| !shown.state.starts_with("terminat"))),
+        Err(status) if status.code() == Code::NotFound => Ok(None),
+        Err(status) => Err(status).with_context(|| format!("reading {}", server.title())),
+    }
+}
+
 pub(super) fn rental<'s>(site: &'s mut Site, id: &str) -> Option<&'s mut Rental> {
     site.careless.as_mut()?.rentals.get_mut(id)
 }
@@ -53,7 +81,13 @@ pub(super) async fn list_servers(site: &Site) -> Result<Vec<Server>> {
     for tenant in TENANTS {
         let call = site.controller.operators.list_servers(as_tenant(tenant, ListServersRequest::default()));
         let listed = site.watch(call).await.with_context(|| format!("listing the servers of {tenant}"))?;
-        servers.extend(listed.into_inner().servers);
+        for server in listed.into_inner().servers {
+            if server.tenant != tenant {
+                let text = format!("{tenant} is shown {} of {}", server.name, server.tenant);
+                site.violation(Check::Isolation, &text, &text);
+            }
+            servers.push(server);
+        }
     }
     Ok(servers)
 }

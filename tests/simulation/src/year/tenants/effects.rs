@@ -3,7 +3,7 @@
 use anyhow::{Result, ensure};
 use proto::tenants::{CreateServersRequest, UpdateServerRequest};
 
-use super::{belongings, networks, operator, public_addresses, servers, tokens, vpc_changes};
+use super::{belongings, networks, operator, overreach, public_addresses, servers, tokens, trespasses, vpc_changes};
 use crate::{logs::SECRET, site::Site, year::events::tenants::TenantEvent};
 
 fn index_of(site: &Site, host: usize) -> Result<usize> {
@@ -22,6 +22,16 @@ pub(in crate::year) async fn happen(site: &mut Site, event: &TenantEvent) -> Res
         TenantEvent::PutGroup { tenant, name, stateful, rules } => {
             networks::put_group(site, tenant, name, *stateful, rules).await?;
         }
+        TenantEvent::ChangeRule { tenant, name, place, rule } => {
+            networks::change_rule(site, tenant, name, *place, rule.as_ref()).await?;
+        }
+        TenantEvent::DeleteGroup { tenant, name } => networks::delete_group(site, tenant, name).await?,
+        TenantEvent::SetVpcGroup { tenant, vpc, group } => {
+            networks::set_vpc_group(site, tenant, vpc, group.as_deref()).await?
+        }
+        TenantEvent::Peer { tenant, vpc, peer, end } => networks::peer(site, tenant, vpc, peer, *end).await?,
+        TenantEvent::Trespass { tenant, host } => trespasses::try_all(site, tenant, index_of(site, *host)?).await?,
+        TenantEvent::Overreach { host } => overreach::try_all(site, index_of(site, *host)?).await?,
         TenantEvent::CreateServer { tenant, name, count, vpc, partition, group, image, host } => {
             let request = CreateServersRequest {
                 name: name.clone(),
@@ -73,9 +83,9 @@ pub(in crate::year) async fn happen(site: &mut Site, event: &TenantEvent) -> Res
                 servers::start(site, &server).await?;
             }
         }
-        TenantEvent::Restart { tenant, name } => {
+        TenantEvent::Restart { tenant, name, as_in_nico } => {
             for server in site.world.tenants.named(tenant, name) {
-                servers::restart(site, &server).await?;
+                servers::restart(site, &server, *as_in_nico).await?;
             }
         }
         TenantEvent::Reinstall { tenant, name } => {
@@ -110,7 +120,7 @@ pub(in crate::year) async fn happen(site: &mut Site, event: &TenantEvent) -> Res
             }
         }
         TenantEvent::RenewToken { tenant } => tokens::renew(site, tenant).await?,
-        TenantEvent::RevokeToken { tenant } => tokens::revoke(site, tenant).await?,
+        TenantEvent::RevokeToken { tenant, generations } => tokens::revoke(site, tenant, *generations).await?,
         TenantEvent::Quarantine { host } => operator::quarantine(site, index_of(site, *host)?).await?,
         TenantEvent::EndQuarantine { host } => operator::end_quarantine(site, index_of(site, *host)?).await?,
     }

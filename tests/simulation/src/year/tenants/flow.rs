@@ -56,13 +56,15 @@ impl<'a> Flow<'a> {
         self.from.server.into_iter().chain(self.to.server)
     }
 
-    pub(super) fn crosses_vpcs(&self) -> bool {
-        self.from.server.zip(self.to.server).is_some_and(|(from, to)| from.tenant != to.tenant || from.vpc != to.vpc)
+    /// Whether it goes to a VPC that is no peer.
+    pub(super) fn crosses_vpcs(&self, tenants: &Tenants) -> bool {
+        let Some((from, to)) = self.from.server.zip(self.to.server) else { return false };
+        from.tenant != to.tenant || (from.vpc != to.vpc && !tenants.are_peers(&from.tenant, &from.vpc, &to.vpc))
     }
 
     /// Whether the tenants have asked for it to pass, as docs/vpcs.md and docs/security-groups.md explain their requests.
     pub(super) fn is_wanted(&self, tenants: &Tenants) -> bool {
-        !self.crosses_vpcs()
+        !self.crosses_vpcs(tenants)
             && self.is_wanted_by(tenants, self.from, "egress")
             && self.is_wanted_by(tenants, self.to, "ingress")
     }
@@ -104,7 +106,7 @@ impl<'a> Flow<'a> {
     }
 }
 
-fn open_port<'s>(site: &'s Site, server: &Server, address: IpAddr) -> Result<&'s Port, Obstacle> {
+pub(super) fn open_port<'s>(site: &'s Site, server: &Server, address: IpAddr) -> Result<&'s Port, Obstacle> {
     let planes = site.dpus.iter().filter(|dpu| dpu.host == server.at).flat_map(|dpu| dpu.hbn.planes());
     match planes
         .flat_map(|plane| &plane.ports)

@@ -1,29 +1,33 @@
 //! Three tenants rent servers through their own API, and the judge holds `ready` and `reach` against the machines.
 //!
 //! ```text
-//! draw                          chooses the events of an episode
+//! kinds                         lists what can happen
 //! effects                       carries an event out
 //! servers, networks, operator   the calls for that
 //! vpc_changes                   name servers and further prefixes, with their check
-//! ready, traffic                the checks
+//! ready, details, traffic       the checks
+//! trespasses, overreach         requests that have to be refused
 //! public_addresses, tokens      their calls and their checks
-//! belongings                    labels, names and audit events, with their checks
+//! belongings                    labels, names, bills and audit events, with their checks
 //! flow                          follows one packet through groups and DPUs
 //! calls                         binds a call to a tenant, and shows tenants their servers
 //! ```
 
 mod belongings;
 mod calls;
-mod draw;
+mod details;
 mod effects;
 mod flow;
+mod kinds;
 mod networks;
 mod operator;
+mod overreach;
 mod public_addresses;
 mod ready;
 mod servers;
 mod tokens;
 mod traffic;
+mod trespasses;
 mod vpc_changes;
 
 use std::time::Duration;
@@ -32,15 +36,18 @@ use anyhow::Result;
 use async_trait::async_trait;
 
 pub(super) use self::{
-    calls::{as_tenant, look},
+    calls::{as_tenant, ask, look},
     effects::happen,
+    kinds::settle,
+    servers::{expect_power, forget_power_orders},
 };
 use crate::{
     site::Site,
     tenants::TENANTS,
     world::tenants::Freshness,
     year::{
-        events::{Event, tenants::FIRST_VPC},
+        events::tenants::FIRST_VPC,
+        scene::{Kind, Request, Trouble},
         shown::Shown,
         topic::{Defect, Topic},
     },
@@ -62,17 +69,24 @@ impl Topic for Tenants {
         Ok(())
     }
 
-    fn draw(&self, site: &mut Site) -> Vec<Event> {
-        draw::episode(site)
+    fn troubles(&self) -> &'static [Kind<Trouble>] {
+        kinds::TROUBLES
+    }
+
+    fn requests(&self) -> &'static [Kind<Request>] {
+        kinds::REQUESTS
     }
 
     async fn tick(&self, site: &mut Site) -> Result<()> {
         servers::clean_up(site).await
     }
 
-    async fn judge(&self, site: &mut Site, _shown: &Shown) -> Result<()> {
+    async fn judge(&self, site: &mut Site, shown: &Shown) -> Result<()> {
         look(site).await?;
         ready::judge(site);
+        details::judge(site, shown);
+        belongings::judge(site);
+        operator::judge_quarantines(site);
         vpc_changes::judge(site);
         tokens::judge(site);
         public_addresses::judge(site).await?;
@@ -120,5 +134,7 @@ pub(super) async fn after_restore(site: &mut Site) -> Result<()> {
     site.world.tenants.reported_broken.clear();
     site.world.tenants.new_nameservers.clear();
     operator::read_quarantines_back(site).await;
-    networks::read_groups_back(site).await
+    servers::forget_open_requests(site);
+    networks::read_back(site).await?;
+    look(site).await
 }

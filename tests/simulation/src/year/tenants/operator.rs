@@ -13,8 +13,8 @@ use proto::{
 use store::Author;
 use tonic::Request;
 
-use super::{belongings, calls::ask};
-use crate::{logs::SECRET, site::Site, tenants::TENANTS};
+use super::{belongings, calls::ask, ready::ORDER_GRACE};
+use crate::{logs::SECRET, site::Site, tenants::TENANTS, violation::Check, year::rollouts::has_obstacle};
 
 /// The site offers all tenants an image with this name.
 pub(super) const IMAGE: &str = "debian";
@@ -66,6 +66,16 @@ pub(super) async fn end_quarantine(site: &mut Site, at: usize) -> Result<()> {
         site.world.tenants.quarantined.remove(&at);
     }
     Ok(())
+}
+
+/// The DPUs of a quarantined host block it, unless something keeps them from hearing of that.
+pub(super) fn judge_quarantines(site: &Site) {
+    for at in site.world.tenants.quarantined.iter().filter(|at| !has_obstacle(site, **at) && !site.is_held(**at)) {
+        for dpu in site.dpus.iter().filter(|dpu| dpu.host == *at && !dpu.hbn.planes().all(|plane| plane.blocks())) {
+            let text = format!("{} lets its quarantined host out", dpu.name);
+            site.suspect(Check::Order, &text, ORDER_GRACE, &text);
+        }
+    }
 }
 
 /// The operator reads which hosts are quarantined, and leaves it at that.

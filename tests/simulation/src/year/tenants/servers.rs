@@ -6,6 +6,8 @@ use std::time::Duration;
 use anyhow::{Context as _, Result};
 use app::ops::{Caller, Role};
 use proto::{
+    common::InstanceId,
+    forge::{InstancePowerRequest, forge_server::Forge as _},
     site::{LabelHostRequest, site_server::Site as _},
     tenants::{
         CreateServersRequest, ReinstallServerRequest, ReturnBrokenServerRequest, ServerRef, UpdateServerRequest,
@@ -13,12 +15,16 @@ use proto::{
 };
 use tonic::{Request, Response, Status};
 
-use super::calls::{as_tenant, ask, list_servers, rental};
+use super::{
+    belongings,
+    calls::{as_tenant, ask, ask_in_vain, current, list_servers, rental},
+};
 use crate::{
     carelessness::Rental,
     machines::System,
     site::Site,
-    world::tenants::{AcceptedRestart, Server},
+    violation::Check,
+    world::tenants::{AcceptedRestart, Moment, Server},
 };
 
 /// A request whose `same` is this label gets the only host that has it.
@@ -62,8 +68,14 @@ pub(super) async fn create(site: &mut Site, tenant: &str, request: CreateServers
             group: unless_empty(&request.security_group),
             partition: unless_empty(&request.partition),
             is_stopped: false,
+            may_be_started: false,
             shown,
             last_restart: None,
+            created: Moment {
+                elapsed: site.clock.elapsed(),
+                clock_steps: site.clock.jumps(),
+                replacements: site.world.recovery.replacements,
+            },
         });
     }
     Ok(())
@@ -85,7 +97,7 @@ pub(super) async fn grow(site: &mut Site, server: &Server, count: u32) -> Result
     create(site, &server.tenant, request).await
 }
 
-/// The `Rental` stays as it is, so the judge takes it as harm if the site carries one of the mistakes out.
+/// The site has to refuse each mistake.
 pub(super) async fn slip_while_protected(site: &mut Site, server: &Server) -> Result<()> {
     let operators = site.controller.operators.clone();
     let protection = |protected| {
@@ -97,14 +109,23 @@ pub(super) async fn slip_while_protected(site: &mut Site, server: &Server) -> Re
     if ask(site, &format!("{title} is protected"), protection(true)).await?.is_none() {
         return Ok(());
     }
-    delete(site, &server.tenant, &server.id, &format!("{title} is deleted by mistake")).await?;
-    let call = operators.reinstall_server(as_tenant(&server.tenant, reinstallation(server)));
-    ask(site, &format!("{title} is reinstalled by mistake"), call).await?;
+    let call = operators.delete_server(as_tenant(&server.tenant, reference(&server.id)));
+    ask_in_vain(site, Check::Harm, &format!("the protected {title} is deleted"), call).await?;
+    let request = ReturnBrokenServerRequest { server: server.id.clone(), summary: "slow".into(), ..Default::default() };
+    let call = operators.return_broken_server(as_tenant(&server.tenant, request));
+    ask_in_vain(site, Check::Harm, &format!("the protected {title} is given back as broken"), call).await?;
+    let call = operators.reinstall_server(reinstallation(site, server));
+    ask_in_vain(site, Check::Harm, &format!("the protected {title} is reinstalled"), call).await?;
     ask(site, &format!("the protection of {title} ends"), protection(false)).await.map(drop)
 }
 
-fn reinstallation(server: &Server) -> ReinstallServerRequest {
-    ReinstallServerRequest { server: server.id.clone(), image: server.shown.image.clone(), ..Default::default() }
+/// Without a key of its own, a request during an installation would count as a repeat.
+fn reinstallation(site: &Site, server: &Server) -> Request<ReinstallServerRequest> {
+    let image = server.shown.image.clone();
+    let mut request = Request::new(ReinstallServerRequest { server: server.id.clone(), image, ..Default::default() });
+    let caller = Caller::new(Role::OfTenant(server.tenant.as_str().into()), None);
+    request.extensions_mut().insert(caller.with_request_key(Some(&site.world.tenants.requests.to_string())));
+    request
 }
 
 /// Tenants are not told which host the site has chosen, so the world reads that once.
@@ -136,7 +157,10 @@ pub(super) async fn give_back(site: &mut Site, server: &Server, is_broken: bool)
     site.count("servers given back");
     // The site promises nothing beyond its budget, so no further host breaks until one is repaired.
     if !is_broken || site.world.tenants.reported_broken.len() >= MAX_WITHHELD {
-        return delete(site, &server.tenant, &server.id, &format!("{} is given back", server.title())).await;
+        if delete(site, &server.tenant, &server.id, &format!("{} is given back", server.title())).await? {
+            belongings::judge_bill(site, server).await?;
+        }
+        return Ok(());
     }
     let request = ReturnBrokenServerRequest {
         server: server.id.clone(),
@@ -151,9 +175,10 @@ pub(super) async fn give_back(site: &mut Site, server: &Server, is_broken: bool)
     Ok(())
 }
 
-async fn delete(site: &mut Site, tenant: &str, id: &str, what: &str) -> Result<()> {
+/// Returns whether the site has accepted it.
+async fn delete(site: &mut Site, tenant: &str, id: &str, what: &str) -> Result<bool> {
     let operators = site.controller.operators.clone();
-    ask(site, what, operators.delete_server(as_tenant(tenant, reference(id)))).await.map(drop)
+    Ok(ask(site, what, operators.delete_server(as_tenant(tenant, reference(id)))).await?.is_some())
 }
 
 /// Now and then, tenants delete the servers that they have given back and are still shown, as after a restore.
@@ -180,12 +205,35 @@ fn expect_interruption(site: &mut Site, server: &Server) {
     }
 }
 
+/// Notes what an operator's power operation does to the host's server, if it has one.
+pub(in crate::year) fn expect_power(site: &mut Site, at: usize, ends_on: bool, interrupts: bool) {
+    let Some(server) = site.world.tenants.on_host(at).cloned() else { return };
+    if interrupts {
+        expect_interruption(site, &server);
+    }
+    let has_open_work = rental(site, &server.id).is_some_and(|rental| !rental.is_handed_over);
+    site.world.tenants.change(&server.id, |server| {
+        server.is_stopped = !ends_on;
+        server.may_be_started = has_open_work;
+        if !ends_on {
+            server.last_restart = None;
+        }
+    });
+}
+
+/// Expects of a host's server only the power that it has now.
+pub(in crate::year) fn forget_power_orders(site: &mut Site, at: usize) {
+    site.world.orders.power.remove(&at);
+    let is_on = site.machines.with(&site.hosts[at].bmc, |machine| machine.on);
+    expect_power(site, at, is_on, false);
+}
+
 pub(super) async fn stop(site: &mut Site, server: &Server) -> Result<()> {
     let operators = site.controller.operators.clone();
     let call = operators.stop_server(as_tenant(&server.tenant, reference(&server.id)));
     if ask(site, &format!("{} is stopped", server.title()), call).await?.is_some() {
-        expect_interruption(site, server);
-        site.world.tenants.change(&server.id, |server| server.is_stopped = true);
+        site.world.orders.power.remove(&server.at);
+        expect_power(site, server.at, false, true);
         site.count("servers stopped");
     }
     Ok(())
@@ -209,15 +257,24 @@ pub(super) async fn start(site: &mut Site, server: &Server) -> Result<()> {
     let operators = site.controller.operators.clone();
     let call = operators.start_server(as_tenant(&server.tenant, reference(&server.id)));
     if ask(site, &format!("{} is started", server.title()), call).await?.is_some() {
+        site.world.orders.power.remove(&server.at);
         site.world.tenants.change(&server.id, |server| server.is_stopped = false);
     }
     Ok(())
 }
 
-pub(super) async fn restart(site: &mut Site, server: &Server) -> Result<()> {
-    let operators = site.controller.operators.clone();
-    let call = operators.restart_server(as_tenant(&server.tenant, reference(&server.id)));
-    if reset(site, server, "restarted", call).await? {
+pub(super) async fn restart(site: &mut Site, server: &Server, as_in_nico: bool) -> Result<()> {
+    let is_accepted = if as_in_nico {
+        let forge = site.controller.forge.clone();
+        let instance_id = Some(InstanceId { value: server.id.clone() });
+        let request = as_tenant(&server.tenant, InstancePowerRequest { instance_id, ..Default::default() });
+        reset(site, server, "restarted", forge.invoke_instance_power(request)).await?
+    } else {
+        let operators = site.controller.operators.clone();
+        let request = as_tenant(&server.tenant, reference(&server.id));
+        reset(site, server, "restarted", operators.restart_server(request)).await?
+    };
+    if is_accepted {
         expect_interruption(site, server);
         let restart = AcceptedRestart {
             boots: site.machines.with(&site.hosts[server.at].bmc, |machine| machine.boots),
@@ -233,11 +290,7 @@ pub(super) async fn reinstall(site: &mut Site, server: &Server) -> Result<()> {
     if !rental(site, &server.id).is_some_and(|rental| rental.has_image) {
         return Ok(());
     }
-    // Without a key of its own, a request during an installation would count as a repeat.
-    let key = site.world.tenants.requests.to_string();
-    let mut request = Request::new(reinstallation(server));
-    let caller = Caller::new(Role::OfTenant(server.tenant.as_str().into()), None);
-    request.extensions_mut().insert(caller.with_request_key(Some(&key)));
+    let request = reinstallation(site, server);
     let operators = site.controller.operators.clone();
     if !reset(site, server, "reinstalled", operators.reinstall_server(request)).await? {
         return Ok(());
@@ -246,10 +299,31 @@ pub(super) async fn reinstall(site: &mut Site, server: &Server) -> Result<()> {
         rental.has_booted = false;
         rental.is_handed_over = false;
     }
-    site.hosts[server.at].installed = None;
-    site.hosts[server.at].has_run = None;
+    let host = &mut site.hosts[server.at];
+    host.former_system = host.installed.take().or(host.former_system.take());
+    host.has_run = None;
+    if current(site, server).await?.is_some_and(|shown| shown.state == "ready") {
+        let text = format!("{} is ready, although its reinstallation has yet to begin", server.title());
+        site.violation(Check::Ready, &text, &text);
+    }
     site.count("servers reinstalled");
     Ok(())
+}
+
+/// A restore drops open requests for power and reinstallations, so those servers stay as they are (docs/recovery.md).
+pub(super) fn forget_open_requests(site: &mut Site) {
+    for server in site.world.tenants.servers.clone() {
+        forget_power_orders(site, server.at);
+        let host = &mut site.hosts[server.at];
+        let Some(id) = host.former_system.take() else { continue };
+        host.installed = Some(id.clone());
+        // An installer that has its task goes on.
+        host.has_run = (host.system != System::Relayed).then_some(id);
+        let is_running = host.system == System::Tenant;
+        if let Some(rental) = rental(site, &server.id) {
+            rental.has_booted = is_running;
+        }
+    }
 }
 
 /// Asks for a reset, which also powers a server on. Returns whether the site has accepted that.

@@ -61,15 +61,16 @@ async fn create(site: &mut Site, tenant: &str, author: &str, caller: Caller) -> 
     Ok(())
 }
 
-pub(super) async fn revoke(site: &mut Site, tenant: &str) -> Result<()> {
+pub(super) async fn revoke(site: &mut Site, tenant: &str, generations: usize) -> Result<()> {
     let Some(caller) = sign_in(site, tenant) else { return Ok(()) };
     let tokens = site.world.tenants.tokens.get(tenant).cloned().unwrap_or_default();
-    let [kept @ .., leaked, newest] = tokens.as_slice() else { return Ok(()) };
+    let (kept, lost) = tokens.split_at(tokens.len().saturating_sub(generations.saturating_add(1)));
+    let Some(leaked) = lost.first() else { return Ok(()) };
     let operators = site.controller.operators.clone();
     let call = operators.revoke_api_token(request_of(caller, ApiTokenRef { name: leaked.name.clone(), force: true }));
     if ask(site, &format!("{tenant} revokes token {}", leaked.name), call).await?.is_some() {
         site.count("tokens revoked");
-        site.world.tenants.revoked_tokens.extend([leaked.clone(), newest.clone()]);
+        site.world.tenants.revoked_tokens.extend_from_slice(lost);
         site.world.tenants.tokens.insert(tenant.to_owned(), kept.to_vec());
     }
     Ok(())

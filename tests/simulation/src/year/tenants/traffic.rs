@@ -14,10 +14,15 @@ use proto::site::{ReachRequest, site_server::Site as _};
 use tonic::Request;
 
 use super::{
-    flow::{End, Flow},
-    ready::{NOTICE_GRACE, circumstances},
+    flow::{End, Flow, open_port},
+    ready::{circumstances, grace},
 };
-use crate::{packets::Service, site::Site, violation::Check, world::tenants::Server};
+use crate::{
+    packets::{Packet, Service},
+    site::Site,
+    violation::Check,
+    world::tenants::Server,
+};
 
 pub(super) const SERVICES: [Service; 4] = [
     Service { protocol: "tcp", port: 22 },
@@ -26,6 +31,10 @@ pub(super) const SERVICES: [Service; 4] = [
     Service { protocol: "icmp", port: 0 },
 ];
 pub(super) const OUTSIDE: End<'static> = End { server: None, address: IpAddr::V4(Ipv4Addr::new(203, 0, 113, 7)) };
+/// No tenant has this address.
+const FOREIGN_SOURCE: IpAddr = IpAddr::V4(Ipv4Addr::new(10, 21, 0, 9));
+const ADMIN_HOST: IpAddr = IpAddr::V4(Ipv4Addr::new(10, 180, 60, 9));
+const DPU_LOOPBACK: IpAddr = IpAddr::V4(Ipv4Addr::new(10, 180, 62, 3));
 /// Probes are sent after each change of a DPU or a server, and at least this often.
 const PROBE_PERIOD: Duration = Duration::from_secs(15 * 60);
 
@@ -41,8 +50,8 @@ pub(super) async fn judge(site: &mut Site) -> Result<()> {
     }
     let contradictions = probe_all(site).await?;
     site.world.tenants.has_contradictions = !contradictions.is_empty();
-    for Contradiction { check, subject, text } in contradictions {
-        site.suspect(check, &subject, NOTICE_GRACE, text);
+    for Contradiction { check, subject, text, hosts } in contradictions {
+        site.suspect(check, &subject, grace(site, &hosts), text);
     }
     Ok(())
 }
@@ -53,6 +62,8 @@ struct Contradiction {
     /// All probes that go wrong for one cause have the same subject.
     subject: String,
     text: String,
+    /// The indexes of the hosts whose DPUs are the cause.
+    hosts: Vec<usize>,
 }
 
 /// Returns the servers that are ready, or of which nothing is said but that they are quarantined.
@@ -72,18 +83,35 @@ async fn probe_all(site: &Site) -> Result<Vec<Contradiction>> {
     }
     let mut found = Vec::new();
     for from in &ends {
+        found.extend(way_into_site(site, from));
         for to in ends.iter().filter(|to| to.address != from.address) {
             for service in SERVICES {
                 let flow = Flow::new(*from, *to, service);
                 found.extend(probe(site, flow, service).await?);
                 // The isolation policy treats all services alike, and most pairs are of this kind.
-                if flow.crosses_vpcs() {
+                if flow.crosses_vpcs(&site.world.tenants) {
                     break;
                 }
             }
         }
     }
     Ok(found)
+}
+
+/// No server sends from an address that is not its own, nor reaches the site's own networks (docs/isolation.md).
+fn way_into_site(site: &Site, from: &End<'_>) -> Option<Contradiction> {
+    let server = from.server?;
+    let port = open_port(site, server, from.address).ok().filter(|port| !port.is_down)?;
+    let forbidden = [(FOREIGN_SOURCE, OUTSIDE.address), (from.address, ADMIN_HOST), (from.address, DPU_LOOPBACK)];
+    let passes = |(source, destination): &(IpAddr, IpAddr)| {
+        SERVICES
+            .iter()
+            .any(|service| port.from_host.dropping_list(&Packet::first(*source, *destination, *service)).is_none())
+    };
+    let (source, destination) = forbidden.into_iter().find(passes)?;
+    let hosts = vec![server.at];
+    let text = format!("{} can send from {source} to {destination}{}", server.title(), circumstances(site, &hosts));
+    Some(Contradiction { check: Check::Isolation, subject: server.title(), text, hosts })
 }
 
 /// Sends a first packet, and the reply if that arrives.
@@ -140,5 +168,6 @@ fn compare(site: &Site, flow: Flow<'_>, should_pass: bool, check: Check, claim: 
     };
     let names: Vec<&str> = hosts.iter().map(|at| site.hosts[*at].name.as_str()).collect();
     let subject = format!("traffic of {} ({fate})", names.join(" and "));
-    Some(Contradiction { check, subject, text: format!("{claim}: {flow}; {fate}{}", circumstances(site, &hosts)) })
+    let text = format!("{claim}: {flow}; {fate}{}", circumstances(site, &hosts));
+    Some(Contradiction { check, subject, text, hosts })
 }

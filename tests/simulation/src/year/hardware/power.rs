@@ -1,0 +1,78 @@
+//! An operator switches a host's power, and the judge looks whether that happens (docs/power-cycle.md).
+
+use std::time::Duration;
+
+use anyhow::Result;
+use proto::site::{HostRequest, site_server::Site as _};
+use tonic::Request;
+
+use super::changes::is_obstructed;
+use crate::{
+    site::Site,
+    violation::Check,
+    world::orders::PowerOrder,
+    year::{events::hardware::Operation, tenants, topic::Defect},
+};
+
+/// The command waits 150 s. The rules may first have to try a BMC again that has failed.
+const GRACE: Duration = Duration::from_secs(15 * 60);
+
+pub(super) async fn switch(site: &mut Site, at: usize, operation: Operation, force: bool) -> Result<()> {
+    let host = site.hosts[at].name.clone();
+    let what = format!("an operator asks for {operation} of {host}{}", if force { " by force" } else { "" });
+    let arguments =
+        [("operation", operation.to_string()), ("immediate", true.to_string()), ("approved", force.to_string())];
+    let arguments = arguments.into_iter().map(|(name, value)| (name.to_owned(), value)).collect();
+    let request = HostRequest { host, kind: "maintenance".to_owned(), arguments, ..Default::default() };
+    let operators = site.controller.operators.clone();
+    if tenants::ask(site, &what, operators.request_host(Request::new(request))).await?.is_none() {
+        return Ok(());
+    }
+    site.count("power operations");
+    // A host has one such request, so this one takes the place of an earlier one.
+    tenants::forget_power_orders(site, at);
+    if !force && site.truth.host(&site.hosts[at].id).is_some_and(|record| record.instance.is_some()) {
+        return Ok(());
+    }
+    let order = site.machines.with(&site.hosts[at].bmc, |machine| match operation {
+        Operation::PowerOn => PowerOrder::On,
+        Operation::PowerOff => PowerOrder::Off,
+        Operation::PowerCycle => PowerOrder::Cycle { boots: machine.boots },
+        Operation::BmcReset => PowerOrder::BmcReset { restarts: machine.bmc_restarts },
+    });
+    site.world.orders.power.insert(at, order);
+    if operation != Operation::BmcReset {
+        site.world.orders.turned_off.remove(&at);
+        tenants::expect_power(site, at, operation != Operation::PowerOff, operation != Operation::PowerOn);
+    }
+    Ok(())
+}
+
+/// Notes the orders that are carried out. That has to happen often, since the rules may soon turn a host on again.
+pub(super) fn follow(site: &mut Site) {
+    let orders = &mut site.world.orders;
+    orders.turned_off.retain(|at| !site.machines.with(&site.hosts[*at].bmc, |machine| machine.on));
+    orders.power.retain(|at, order| {
+        let is_done = site.machines.with(&site.hosts[*at].bmc, |machine| order.is_done_on(machine));
+        if is_done && *order == PowerOrder::Off {
+            orders.turned_off.insert(*at);
+        }
+        !is_done
+    });
+}
+
+pub(super) fn judge(site: &Site) {
+    for (at, order) in &site.world.orders.power {
+        if !is_obstructed(site, *at) && !site.is_held(*at) {
+            let name = &site.hosts[*at].name;
+            let text = format!("{name} does not follow an operator's order {order:?}{}", site.circumstances(*at));
+            site.suspect(Check::Order, &format!("the power of {name}"), GRACE, text);
+        }
+    }
+}
+
+pub(super) fn defect(site: &Site, at: usize) -> Option<Defect> {
+    let text = "an operator has turned it off".to_owned();
+    let defect = Defect { kind: "off", text, grace: Duration::from_secs(60), needs_repair: true };
+    site.world.orders.turned_off.contains(&at).then_some(defect)
+}
