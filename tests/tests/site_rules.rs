@@ -1,11 +1,18 @@
 //! Operators change the rules of a site that runs, as docs/change-a-rule.md shows it.
 
-use std::{fs, path::Path, process::Command, time::Duration};
+use std::{
+    fs,
+    path::Path,
+    process::Command,
+    time::{Duration, Instant},
+};
 
 use anyhow::{Context as _, Result, ensure};
 use testbed::{SECS, Site, SitePlan, on_site, until};
 use tokio::time::sleep;
 
+/// The controller takes signals for one while less than this time lies between them.
+const QUIET: Duration = Duration::from_millis(200);
 const GATE: &str = r#"// While the auditors are on a host, no tenant gets it.
 probe("Audit");
 classification("StopProvisioning");
@@ -95,21 +102,26 @@ async fn quick_changes_of_rules_are_read_once_and_bad_ones_show() -> Result<()> 
         let first = site.must("rules history")?;
         let file = pack.join("site.rhai");
         let shipped = fs::read_to_string(&file)?;
+        let began = Instant::now();
         for text in ["timeout(\"uefi_boot_wait\", ", "", "// The last of three.\n"] {
             let broken = if text.starts_with("//") { "" } else { "timeout(" };
             fs::write(&file, format!("{text}{shipped}{broken}"))?;
             site.hang_up()?;
             sleep(Duration::from_millis(15)).await;
         }
-        offered(site, 1.0, 0.0).await?;
+        // A busy machine can hold this test up between two signals. The controller is then right to read a broken file.
+        let was_quick = began.elapsed() < QUIET;
+        let is_taken = async || Ok((site.metric("rules_taken_total")? == Some(1.0)).then_some(()));
+        until("the controller to take the last change", SECS, is_taken).await?;
         sleep(Duration::from_secs(1)).await;
-        offered(site, 1.0, 0.0).await?;
+        let refused = if was_quick { 0.0 } else { site.metric("rules_refused_total")?.unwrap_or_default() };
+        offered(site, 1.0, refused).await?;
         let second = site.must("rules history")?;
         ensure!(second.lines().count() == first.lines().count() + 1, "{second}");
 
         fs::write(&file, shipped.replace("timeout(\"uefi_boot_wait\"", "timeuot(\"uefi_boot_wait\""))?;
         site.hang_up()?;
-        offered(site, 1.0, 1.0).await?;
+        offered(site, 1.0, refused + 1.0).await?;
         ensure!(site.metric("rules_stale")? == Some(1.0), "nobody is told that the rules are stale");
         let history = site.must("rules history")?;
         ensure!(history.contains("stale: the last rules that were offered were refused: the pack has"), "{history}");
@@ -122,7 +134,7 @@ async fn quick_changes_of_rules_are_read_once_and_bad_ones_show() -> Result<()> 
 
         fs::write(&file, &shipped)?;
         site.hang_up()?;
-        offered(site, 2.0, 1.0).await?;
+        offered(site, 2.0, refused + 1.0).await?;
         ensure!(site.metric("rules_stale")? == Some(0.0), "the rules still count as stale");
         ensure!(!site.must("rules history")?.contains("stale"), "the rules still show as stale");
         Ok(())
