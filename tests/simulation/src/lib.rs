@@ -20,7 +20,7 @@
 //! rollouts                                    how they change the site's settings
 //! careless, edits, edited_packs, backups      what a careless operator does
 //! isolation, safety, records, holds, logs     what must hold at any time
-//! judge, carelessness                         what must hold whatever a careless operator does
+//! judge, carelessness, own_steps              what must hold whatever a careless operator does
 //! verdicts, circumstances, suspicions         how a check reports, and how long the product has to notice
 //! violation, known_faults                     the checks, and the faults that are not mended yet
 //! site                                        the machines, the controller, the order of everything
@@ -60,6 +60,7 @@ mod measured_boot;
 mod moments;
 mod notifications;
 mod operators;
+mod own_steps;
 mod own_thread;
 mod pace;
 mod packets;

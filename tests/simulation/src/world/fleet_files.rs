@@ -7,11 +7,10 @@ use anyhow::{Context as _, Result};
 use proto::forge::TemplateFile;
 use serde::{Deserialize, Serialize};
 
-use super::{
-    builds::{Build, Flaw},
-    rollouts::SECOND_ROUTE_SERVER,
-};
+use super::builds::{Build, Flaw};
 
+/// A second route server exists, and a rollout can give it to the DPUs.
+pub(crate) const SECOND_ROUTE_SERVER: Ipv4Addr = Ipv4Addr::new(10, 180, 61, 6);
 /// The site's AS number, and what a typing error makes of it.
 const ASN: u32 = 65_001;
 pub(crate) const WRONG_ASN: u32 = 65_010;

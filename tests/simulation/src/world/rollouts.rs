@@ -8,12 +8,10 @@ use std::{
 
 use proto::forge::ManagedHostNetworkConfigResponse;
 
-use super::fleet_files::{Change, FleetFiles};
+use super::fleet_files::{Change, FleetFiles, SECOND_ROUTE_SERVER};
 
 /// The site has had this route server from its first day.
 const FIRST_ROUTE_SERVER: Ipv4Addr = Ipv4Addr::new(10, 180, 61, 5);
-/// This one exists too, and a rollout can give it to the DPUs.
-pub(crate) const SECOND_ROUTE_SERVER: Ipv4Addr = Ipv4Addr::new(10, 180, 61, 6);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Trouble {

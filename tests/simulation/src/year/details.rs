@@ -3,12 +3,17 @@
 
 use std::time::Duration;
 
-use super::ready::{NOTICE_GRACE, circumstances};
+use super::{
+    fabric::has_fabric_trouble,
+    hardware::is_obstructed,
+    rollouts::has_obstacle,
+    shown::Shown,
+    tenants::{NOTICE_GRACE, circumstances},
+};
 use crate::{
     site::Site,
     violation::Check,
     world::tenants::{DPU_FAULT, Server},
-    year::{fabric::has_fabric_trouble, hardware::is_obstructed, rollouts::has_obstacle, shown::Shown},
 };
 
 /// The end of a part's fault shows with the next full pass and the quiet time, which are 13 minutes (docs/sensors.md).

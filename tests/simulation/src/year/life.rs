@@ -6,6 +6,7 @@ use std::time::Duration;
 use anyhow::{Context as _, Result, bail};
 
 use super::{
+    details,
     events::Event,
     idleness::Idleness,
     offers::{FreeFleet, judge_hosts},
@@ -159,6 +160,7 @@ impl Life {
         for topic in TOPICS {
             topic.judge(site, &shown).await?;
         }
+        details::judge(site, &shown);
         suspect_unrest(site, &shown);
         site.suspicions.get_mut().end_round(ROUND);
 

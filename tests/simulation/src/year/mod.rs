@@ -5,11 +5,13 @@
 //! stream, scene           draw the events of a seed, from the kinds that the topics list
 //! life                    lets time pass: ticks, rounds of the judge, rest and jumps
 //! offers, idleness        judge which hosts can be rented, and which should be
+//! details                 judges what tenants are told, against the troubles of all topics
 //! operator                reads the alerts, and follows their runbooks
 //! topics                  lists the topics, each of which has a folder with its events' effects and its checks
 //! topic, events, shown    what a topic is, what can happen, and what the product says of its hosts
 //! ```
 
+mod details;
 mod disks;
 mod events;
 mod fabric;

@@ -1,13 +1,14 @@
 //! Parts that fail, coolant that leaks, and BMCs that tell of it more or less well.
 //!
 //! ```text
-//! kinds     lists what can happen
-//! changes   carries them out, and the operator's repairs
-//! orders    cordons and waivers
-//! power     operators' power operations, with their check
-//! accounts  a tenant's account on a BMC
-//! defects   says which faults should keep a host off offer by now
-//! watched   judges whether each host has been watched lately
+//! kinds        lists what can happen
+//! changes      carries them out, and the operator's repairs
+//! orders       cordons and waivers
+//! power        operators' power operations, with their check
+//! accounts     a tenant's account on a BMC
+//! readability  whether a BMC can be read
+//! defects      says which faults should keep a host off offer by now
+//! watched      judges whether each host has been watched lately
 //! ```
 
 mod accounts;
@@ -16,12 +17,13 @@ mod defects;
 mod kinds;
 mod orders;
 mod power;
+mod readability;
 mod watched;
 
 use anyhow::Result;
 use async_trait::async_trait;
 
-pub(super) use self::changes::{happen, is_obstructed};
+pub(super) use self::{changes::happen, readability::is_obstructed};
 use crate::{
     site::Site,
     year::{
@@ -51,7 +53,7 @@ impl Topic for Hardware {
     async fn tick(&self, site: &mut Site) -> Result<()> {
         power::follow(site);
         for at in 0..site.hosts.len() {
-            changes::follow_bmc(site, at);
+            readability::follow_bmc(site, at);
             site.world.hardware.with(at, defects::note_hidden_faults);
             site.world.hardware.with(at, watched::note_obstacle);
         }
@@ -73,7 +75,7 @@ impl Topic for Hardware {
         if let Some(at) = (0..site.hosts.len()).find(|at| defects::has_fault_to_find(site, *at)) {
             return Some(format!("a fault of {} has yet to be found", site.hosts[at].name));
         }
-        let at = (0..site.hosts.len()).find(|at| changes::is_obstructed(site, *at))?;
+        let at = (0..site.hosts.len()).find(|at| is_obstructed(site, *at))?;
         Some(format!("the BMC of {} does not answer as it should", site.hosts[at].name))
     }
 

@@ -6,7 +6,7 @@ use anyhow::Result;
 use proto::site::{HostRequest, site_server::Site as _};
 use tonic::Request;
 
-use super::changes::is_obstructed;
+use super::readability::is_obstructed;
 use crate::{
     site::Site,
     violation::Check,

@@ -6,8 +6,7 @@ use super::template_edits;
 use crate::{
     world::{
         builds::{Build, Flaw},
-        fleet_files::Change,
-        rollouts::SECOND_ROUTE_SERVER,
+        fleet_files::{Change, SECOND_ROUTE_SERVER},
     },
     year::{
         events::{Event, rollouts::RolloutsEvent},

@@ -5,7 +5,7 @@
 //! effects                       carries an event out
 //! servers, networks, operator   the calls for that
 //! vpc_changes                   name servers and further prefixes, with their check
-//! ready, details, traffic       the checks
+//! ready, traffic                the checks
 //! trespasses, overreach         requests that have to be refused
 //! public_addresses, tokens      their calls and their checks
 //! belongings                    labels, names, bills and audit events, with their checks
@@ -15,7 +15,6 @@
 
 mod belongings;
 mod calls;
-mod details;
 mod effects;
 mod flow;
 mod kinds;
@@ -39,6 +38,7 @@ pub(super) use self::{
     calls::{as_tenant, ask, look},
     effects::happen,
     kinds::settle,
+    ready::{NOTICE_GRACE, circumstances},
     servers::{expect_power, forget_power_orders},
 };
 use crate::{
@@ -81,10 +81,9 @@ impl Topic for Tenants {
         servers::clean_up(site).await
     }
 
-    async fn judge(&self, site: &mut Site, shown: &Shown) -> Result<()> {
+    async fn judge(&self, site: &mut Site, _shown: &Shown) -> Result<()> {
         look(site).await?;
         ready::judge(site);
-        details::judge(site, shown);
         belongings::judge(site);
         operator::judge_quarantines(site);
         vpc_changes::judge(site);

@@ -12,7 +12,7 @@ use crate::{
 };
 
 /// The site takes a DPU for silent after five minutes (docs/glossary.md), and tenants see that at their next look.
-pub(super) const NOTICE_GRACE: Duration = Duration::from_secs(5 * 60).saturating_add(LOOK_PERIOD);
+pub(in crate::year) const NOTICE_GRACE: Duration = Duration::from_secs(5 * 60).saturating_add(LOOK_PERIOD);
 /// The site knows of a quarantine at once.
 const QUARANTINE_GRACE: Duration = LOOK_PERIOD;
 
@@ -89,7 +89,7 @@ fn outage(site: &Site, server: &Server) -> Option<&'static str> {
 }
 
 /// Says what else has happened to these hosts, so that a known fault explains only its own violations.
-pub(super) fn circumstances(site: &Site, hosts: &[usize]) -> String {
+pub(in crate::year) fn circumstances(site: &Site, hosts: &[usize]) -> String {
     let of_host = |at: &usize| {
         let dpu = site.dpus.iter().position(|dpu| dpu.host == *at);
         dpu.map(|dpu| site.world.rollouts.circumstances(dpu)).unwrap_or_default() + site.circumstances(*at).as_str()
