@@ -2,8 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::bmc::Machine;
-
 /// A power operation, with how things stood when the site accepted it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum PowerOrder {
@@ -11,17 +9,6 @@ pub(crate) enum PowerOrder {
     Off,
     Cycle { boots: u32 },
     BmcReset { restarts: u32 },
-}
-
-impl PowerOrder {
-    pub(crate) fn is_done_on(self, machine: &Machine) -> bool {
-        match self {
-            Self::On => machine.on,
-            Self::Off => !machine.on,
-            Self::Cycle { boots } => machine.boots > boots,
-            Self::BmcReset { restarts } => machine.bmc_restarts > restarts,
-        }
-    }
 }
 
 #[derive(Debug, Default)]

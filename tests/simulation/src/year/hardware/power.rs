@@ -8,6 +8,7 @@ use tonic::Request;
 
 use super::readability::is_obstructed;
 use crate::{
+    bmc::Machine,
     site::Site,
     violation::Check,
     world::orders::PowerOrder,
@@ -48,12 +49,21 @@ pub(super) async fn switch(site: &mut Site, at: usize, operation: Operation, for
     Ok(())
 }
 
+fn is_done_on(machine: &Machine, order: PowerOrder) -> bool {
+    match order {
+        PowerOrder::On => machine.on,
+        PowerOrder::Off => !machine.on,
+        PowerOrder::Cycle { boots } => machine.boots > boots,
+        PowerOrder::BmcReset { restarts } => machine.bmc_restarts > restarts,
+    }
+}
+
 /// Notes the orders that are carried out. That has to happen often, since the rules may soon turn a host on again.
 pub(super) fn follow(site: &mut Site) {
     let orders = &mut site.world.orders;
     orders.turned_off.retain(|at| !site.machines.with(&site.hosts[*at].bmc, |machine| machine.on));
     orders.power.retain(|at, order| {
-        let is_done = site.machines.with(&site.hosts[*at].bmc, |machine| order.is_done_on(machine));
+        let is_done = site.machines.with(&site.hosts[*at].bmc, |machine| is_done_on(machine, *order));
         if is_done && *order == PowerOrder::Off {
             orders.turned_off.insert(*at);
         }
