@@ -302,7 +302,7 @@ impl Site {
             .with_context(|| format!("{name} acknowledges {said:?} after a later version"))?;
         self.world.rollouts.note_acknowledged(at, &config);
         let was_changed_unseen = dpu.hbn.has_forgotten || dpu.hbn.has_deaf_dhcp_server;
-        if let Some(why) = dpu.hbn.differs_from(&config).filter(|_| !was_changed_unseen) {
+        if !was_changed_unseen && let Some(why) = dpu.hbn.differs_from(&config) {
             let text = format!("{name} acknowledges {said:?}, but {why}");
             self.report_unapplied(at, &text);
         }

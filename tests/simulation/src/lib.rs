@@ -20,7 +20,8 @@
 //! rollouts                                    how they change the site's settings
 //! careless, edits, edited_packs, backups      what a careless operator does
 //! isolation, safety, records, holds, logs     what must hold at any time
-//! judge, carelessness, own_steps              what must hold whatever a careless operator does
+//! judge, carelessness                         what must hold whatever a careless operator does
+//! own_steps                                   what must hold for the steps of a year's site
 //! verdicts, circumstances, suspicions         how a check reports, and how long the product has to notice
 //! violation, known_faults                     the checks, and the faults that are not mended yet
 //! site                                        the machines, the controller, the order of everything

@@ -17,7 +17,7 @@ fn restart(_: &mut Scene<'_>) -> Option<Request> {
     just(RecoveryEvent::Restart)
 }
 
-/// The controller is away while the requests of the first stage are carried out.
+/// The first stage is empty, so that people make requests just before the controller goes away.
 fn outage(scene: &mut Scene<'_>) -> Option<Trouble> {
     from_to(Event::Wait(0), RecoveryEvent::Outage { seconds: scene.rng.u32(20..900) })
 }
@@ -31,7 +31,7 @@ fn restore(scene: &mut Scene<'_>) -> Option<Trouble> {
     let way_back = if scene.chance(50) { RecoveryEvent::CopyBack } else { RecoveryEvent::Restore };
     let resumption = RecoveryEvent::Resume { force: scene.chance(65) };
     Some(vec![
-        // The backup has work under way.
+        // People make requests before the backup, so that it has work under way.
         vec![Event::Wait(0)],
         vec![RecoveryEvent::BackUp.into()],
         vec![way_back.into(), Event::Wait(scene.rng.u32(30..120))],

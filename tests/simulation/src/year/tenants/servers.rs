@@ -205,7 +205,7 @@ fn expect_interruption(site: &mut Site, server: &Server) {
     }
 }
 
-/// Notes what an operator's power operation does to the host's server, if it has one.
+/// Notes what a stop or an operator's power operation does to the host's server, if it has one.
 pub(in crate::year) fn expect_power(site: &mut Site, at: usize, ends_on: bool, interrupts: bool) {
     let Some(server) = site.world.tenants.on_host(at).cloned() else { return };
     if interrupts {
