@@ -42,6 +42,8 @@ pub enum Fault {
     LyingDrive,
     /// A download gives other bytes than the server has.
     CorruptDownload,
+    /// The first drive is worn out. It answers, but it is read-only and fails to erase.
+    WornDrive,
 }
 
 /// A server with two processors, eight GPUs and InfiniBand adapters, a DPU and two NVMe drives. Its clones are the same machine.
@@ -180,7 +182,9 @@ impl FakeMachine {
     /// Whether all drives are erased.
     #[must_use]
     pub fn is_blank(&self) -> bool {
-        self.volumes().all(|volume| fs::read(volume).is_ok_and(|bytes| bytes == vec![0; bytes.len()]))
+        let Ok(length) = usize::try_from(self.volume_bytes) else { return false };
+        let zeros = vec![0; length];
+        self.volumes().all(|volume| fs::read(volume).is_ok_and(|bytes| bytes == zeros))
     }
 
     /// Whether a drive has a downloaded image.
@@ -240,6 +244,9 @@ impl System for FakeMachine {
             ("nvme", ["id-ns", ..]) => return Ok(prints([&[0; 130][..], &[9, 0]].concat())),
             ("nvme", ["sanitize-log", ..]) => return Ok(prints([0xff, 0xff, 1, 0])),
             ("nvme", ["sanitize", ..]) if is_for_first && self.has(Fault::LyingDrive) => {}
+            ("nvme", ["sanitize", ..]) if is_for_first && self.has(Fault::WornDrive) => {
+                return Ok(fails(1, "Attempted Write to Read Only Range"));
+            }
             ("nvme", ["sanitize", drive, ..]) => drop(self.erase(Path::new(&format!("{drive}n1")))?),
             ("mstflint", ["-d", address, rest @ ..]) => return Ok(self.cards.mstflint(address, rest)),
             ("efibootmgr", _) => return Ok(prints("BootOrder: 0001\nBoot0001* Rackgate instance\tHD(1,GPT)\n")),
@@ -258,6 +265,9 @@ impl System for FakeMachine {
     fn read(&self, file: &Path) -> Option<Vec<u8>> {
         if let Some(bytes) = self.measured.as_ref().and_then(|(_, files)| files.get(self.key(file)?)) {
             return Some(bytes.clone());
+        }
+        if self.has(Fault::WornDrive) && file.ends_with(format!("sys/block/{}n1/ro", DRIVES[0])) {
+            return Some(b"1".to_vec());
         }
         self.key(file).map_or_else(|| fs::read(file).ok(), |key| self.files.get(key).cloned())
     }

@@ -28,6 +28,7 @@ fn a_cleaning_tells_what_has_happened_to_the_drives() {
         (None, CleanupResult::Ok, &[sanitize, sanitize][..], true),
         (Some(Fault::LyingDrive), CleanupResult::Ok, &["overwrite", sanitize], true),
         (Some(Fault::BrokenDrive), CleanupResult::Error, &["", sanitize], false),
+        (Some(Fault::WornDrive), CleanupResult::Error, &["overwrite", sanitize], false),
         (Some(Fault::HiddenDrive), CleanupResult::Ok, &[sanitize], false),
     ] {
         let directory = TempDir::new().unwrap();
