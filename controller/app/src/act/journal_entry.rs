@@ -31,7 +31,7 @@ impl JournalEntry {
     /// The entry of a journal line.
     #[must_use]
     pub fn of(line: &fleet::Action) -> Self {
-        serde_json::from_value(line.arguments.clone()).unwrap_or_default()
+        Self::deserialize(&line.arguments).unwrap_or_default()
     }
 
     /// Whether an arm of a DPU named it, not one of the host.

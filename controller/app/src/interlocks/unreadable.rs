@@ -159,20 +159,25 @@ pub(crate) struct Unreadable<'a> {
 }
 
 impl<'a> Unreadable<'a> {
-    /// Returns the first unreadable finding of the host or its DPUs. This parses all their typed findings.
+    /// Returns the first unreadable finding of the host or its DPUs. Their findings are parsed only after a change.
     pub(crate) fn first(record: &'a HostRecord) -> Option<Self> {
-        for machine in record.machines() {
-            let typed = if *machine == record.host.id { HOST_FINDINGS } else { DPU_FINDINGS };
-            for finding in record.findings.get(machine).into_iter().flatten() {
-                let repair = match typed.iter().find(|(key, _)| key.rejects(finding)) {
-                    Some((_, repair)) => *repair,
-                    None if finding.is_malformed() => Repair::Discard("it is unknown until it is found again"),
-                    None => continue,
-                };
-                return Some(Self { record, machine, finding, repair });
-            }
+        let of_machine = |machine: &'a MachineId| Self::first_of(record, machine);
+        if record.findings.is_valid(|_| record.findings.keys().find_map(of_machine).is_none()) {
+            return None;
         }
-        None
+        record.machines().find_map(of_machine)
+    }
+
+    fn first_of(record: &'a HostRecord, machine: &'a MachineId) -> Option<Self> {
+        let typed = if *machine == record.host.id { HOST_FINDINGS } else { DPU_FINDINGS };
+        record.findings.get(machine)?.iter().find_map(|finding| {
+            let repair = match typed.iter().find(|(key, _)| key.rejects(finding)) {
+                Some((_, repair)) => *repair,
+                None if finding.is_malformed() => Repair::Discard("it is unknown until it is found again"),
+                None => return None,
+            };
+            Some(Self { record, machine, finding, repair })
+        })
     }
 
     /// Names the finding and its machine.
