@@ -16,6 +16,7 @@ use crate::{
         caller::{Caller, Permission},
         context::Operations,
         error::OpError,
+        instances::open_requests::end_for_stop,
     },
 };
 
@@ -86,8 +87,7 @@ async fn note_interruption(tx: &mut Tx, record: &HostRecord, asked: &Request) ->
     let what = match (asked.kind, asked.argument("operation")) {
         (RequestKind::Maintenance, Some("power_off")) => {
             tx.put_finding(&record.host.id, &OPERATOR_STOP.finding(&instance.id, now)).await?;
-            // An open restart would power the host on again.
-            tx.remove_request(&record.host.id, RequestKind::InstanceReboot).await?;
+            end_for_stop(tx, instance).await?;
             "stop"
         }
         (RequestKind::Maintenance, Some("power_on")) => "start",

@@ -11,6 +11,7 @@ pub(super) mod install_view;
 mod interface_view;
 pub(super) mod lookup;
 pub(super) mod named_items;
+pub(super) mod open_requests;
 pub(super) mod os;
 mod pending_update;
 pub(super) mod placement;

@@ -16,7 +16,7 @@
 //! 3. For a repeated request, reduce a network that a DPU refuses, in place of steps 1 and 2.
 //! 4. Store the issue that comes with the request.
 
-use fleet::{Host, HostRecord, Instance, RequestKind};
+use fleet::{Host, HostRecord, Instance};
 use proto::forge;
 use rules::Prevented;
 use store::Tx;
@@ -24,12 +24,12 @@ use types::Timestamp;
 
 use super::{
     lookup::known_instance,
+    open_requests::end_for_release,
     pending_update::{reduce_refused_network, take_back_update},
     reported_issue::{Reporter, issue_report},
     reserved_labels::check_unprotected,
 };
 use crate::{
-    findings::OPERATOR_STOP,
     network::shuts_out_site_image,
     ops::{
         caller::{Caller, Permission},
@@ -73,9 +73,7 @@ impl Operations {
         if instance.deletion_requested_at.is_none() {
             self.check_releasable(caller, &record, &instance)?;
             begin_release(&mut tx, caller, &record.host, &mut instance, now).await?;
-            if has_open_stop(&record, &instance) {
-                tx.remove_request(&instance.host, RequestKind::Maintenance).await?;
-            }
+            end_for_release(&mut tx, &record, &instance).await?;
         } else {
             if issue.is_some() {
                 // Unlike the release, its issue can be changed any number of times.
@@ -100,14 +98,6 @@ impl Operations {
         let refusal = self.refusal_for(caller, record, Prevented::Release, refusal);
         Err(OpError::FailedPrecondition(format!("instance {} cannot be released: {refusal}", instance.id)))
     }
-}
-
-/// Whether the tenant's own stop has yet to be carried out. The rules put a release first, so that request would outlast
-/// the instance, and turn the host off once it is free.
-fn has_open_stop(record: &HostRecord, instance: &Instance) -> bool {
-    let is_by_operator = OPERATOR_STOP.of(record).is_some_and(|stop| stop.value == instance.id);
-    let Some(request) = record.request(RequestKind::Maintenance) else { return false };
-    request.argument("operation") == Some("power_off") && request.at >= instance.created_at && !is_by_operator
 }
 
 /// Marks an instance as released, and ends what need not wait for its DPUs.

@@ -17,7 +17,7 @@
 //! 3. For a stop, drop an open restart, which would power the server on again.
 //! 4. Store the request, unless it is pending already or would stop a server that is off.
 
-use fleet::{HostRecord, Instance, Request, RequestKind};
+use fleet::{Request, RequestKind};
 use proto::tenants::{Server, ServerRef};
 use types::Timestamp;
 
@@ -29,7 +29,10 @@ use crate::{
         context::Operations,
         detailed_error::DetailedError,
         error::OpError,
-        instances::lookup::known_instance,
+        instances::{
+            lookup::known_instance,
+            open_requests::{end_for_stop, pending_maintenance},
+        },
         reason::Reason,
         tenant_name::TenantFilter,
     },
@@ -70,7 +73,7 @@ impl Operations {
             return Err(OpError::FailedPrecondition(why.to_owned()).into());
         }
 
-        let drops_restart = !is_on && tx.remove_request(&instance.host, RequestKind::InstanceReboot).await?;
+        let drops_restart = !is_on && end_for_stop(&mut tx, &instance).await?;
         let stops_stopped_server = !is_on && Power::of(&record, &rules, now) == Power::Off;
         if !drops_restart && (pending.is_some() || stops_stopped_server) {
             drop(tx);
@@ -85,13 +88,6 @@ impl Operations {
         }
         self.server_detailed(caller, &ServerRef { server: id.to_string(), tenant: instance.tenant }).await
     }
-}
-
-/// Returns the host's maintenance request if it is approved and not older than the instance.
-fn pending_maintenance<'a>(record: &'a HostRecord, instance: &Instance) -> Option<&'a Request> {
-    record
-        .request(RequestKind::Maintenance)
-        .filter(|request| request.is_approved() && request.at >= instance.created_at)
 }
 
 /// Builds a maintenance request that does not wait for the tenant's approval, since it is made on the tenant's behalf.
