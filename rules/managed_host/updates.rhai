@@ -25,13 +25,8 @@ fn proof_needs_restart(h) {
         || h.updates.unproven && !h.host.rebooted_since_state_change && h.state.elapsed >= timeout("image_boot_wait")
 }
 
-// The host is restarted once, and not if it leaks or was switched off.
 fn may_restart_for_proof(h) {
-    !h.done("redfish.force_restart")
-        && !update_requested(h)
-        && h.bmc.last_power_request != "off"
-        && !h.aggregate_health.has_class("Leak")
-        && !h.aggregate_health.has_class("StopRebootForAutomaticRecoveryFromStateMachine")
+    may_restart_for_boot(h) && !update_requested(h)
 }
 
 // The hosts that get no automatic update, and whose tenants are offered none. An operator can still request one.

@@ -1,7 +1,4 @@
 title: A rented host is shown as ready after an update, although its new firmware does not boot
-shows:
-  - check: ready
-    says: ["is ready, but its firmware does not boot"]
 events:
   - tenants: {do: create_server, tenant: amber, name: web, host: 1}
   - wait: 180
