@@ -45,6 +45,7 @@ impl Operations {
             }
             if may_have_unknown_data {
                 tx.put_finding(&dpu.host, &Finding::new(rules::Host::cleaning_due, true, now)).await?;
+                tx.put_finding(&dpu.host, &Finding::new(FindingId::BMC_ACCOUNTS_DUE, true, now)).await?;
             }
         }
         if let Some(past) = held.observed_instance_version
