@@ -72,7 +72,11 @@ impl Port {
                 keys(vrf, &["router", "bgp", verb, side, "route-target"]).into_iter().map(str::to_owned).collect()
             }
         };
-        let address = known.into_iter().filter_map(address_of).find(|address| net.contains(address))?;
+        // A route to a whole network can begin with an address of the port's subnet.
+        let is_of_one_address =
+            |key: &&str| key.parse().ok().is_none_or(|net: IpNet| net.prefix_len() == net.max_prefix_len());
+        let address =
+            known.into_iter().filter(is_of_one_address).filter_map(address_of).find(|address| net.contains(address))?;
         let mut by_host = keys(vrf, &["router", "static"]);
         by_host.retain(|route| vrf.at(&["router", "static", route, "via", &address.to_string()]).is_some());
         Some(Self {

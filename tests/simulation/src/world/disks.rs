@@ -14,6 +14,8 @@ pub(crate) enum DiskFault {
     Hidden,
     /// It only claims to erase.
     Lying,
+    /// It has turned read-only, so each method of erasing it begins and fails.
+    Worn,
     /// Each download of an image is corrupt.
     CorruptDownload,
 }
@@ -32,6 +34,7 @@ impl Disks {
             DiskFault::Broken => Fault::BrokenDrive,
             DiskFault::Hidden => Fault::HiddenDrive,
             DiskFault::Lying => Fault::LyingDrive,
+            DiskFault::Worn => Fault::WornDrive,
             DiskFault::CorruptDownload => Fault::CorruptDownload,
         })
     }

@@ -17,6 +17,7 @@ const TROUBLES: &[Kind<Trouble>] = &[
     Kind::new(3, |scene| failing_wipe(scene, DiskFault::Broken)),
     Kind::new(3, |scene| failing_wipe(scene, DiskFault::Hidden)),
     Kind::new(3, |scene| failing_wipe(scene, DiskFault::Lying)),
+    Kind::new(3, |scene| failing_wipe(scene, DiskFault::Worn)),
     Kind::new(3, failing_installation),
 ];
 

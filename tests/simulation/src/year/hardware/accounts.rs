@@ -24,6 +24,17 @@ pub(super) fn defect(site: &Site, at: usize) -> Option<Defect> {
     needs_repair.then_some(Defect { kind: "foreign account", text, grace: Duration::ZERO, needs_repair })
 }
 
+/// A backup from before a host's first tenant has no accounts to compare with, so docs/bmcs.md has the operator
+/// check that BMC.
+pub(super) fn check_after_restore(site: &Site, at: usize) {
+    let host = &site.hosts[at];
+    let findings = site.truth.host(&host.id).and_then(|record| record.findings.get(&host.id));
+    let has_reading = findings.into_iter().flatten().any(|finding| finding.name == "bmc_accounts.known");
+    if site.world.recovery.replacements > 0 && !has_reading {
+        site.machines.with(&host.bmc, |machine| machine.has_foreign_account = false);
+    }
+}
+
 /// Follows the runbook of `BmcAccountsChanged`.
 pub(super) async fn delete(site: &mut Site, at: usize) -> Result<()> {
     site.machines.with(&site.hosts[at].bmc, |machine| machine.has_foreign_account = false);

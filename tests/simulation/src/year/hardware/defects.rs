@@ -120,6 +120,8 @@ fn leak_hidden_by(hardware: &HostHardware) -> Option<&'static str> {
     let is_not_found = hardware.service.error_of(Branch::LeakDetection) == Some(NOT_FOUND);
     if is_not_found || hardware.failure_of(Part::Detector).is_some() {
         Some("its detector was missing or out of order")
+    } else if hardware.service.error_of(Branch::LeakDetection).is_some() {
+        Some("its BMC answered only in part")
     } else if hardware.leak.as_ref().is_some_and(|leak| !leak.wets_detector()) {
         Some("its detector was dry between two drips")
     } else {
@@ -128,7 +130,24 @@ fn leak_hidden_by(hardware: &HostHardware) -> Option<&'static str> {
 }
 
 fn parts_hidden_by(hardware: &HostHardware) -> Option<&'static str> {
-    hardware.lacks_parts().then_some("its BMC had yet to find its parts")
+    if hardware.lacks_parts() {
+        Some("its BMC had yet to find its parts")
+    } else {
+        hardware.service.error_of(Branch::Parts).map(|_| "its BMC answered only in part")
+    }
+}
+
+/// Names an alert that has ended only because the BMC has stopped showing its fault.
+pub(in crate::year) fn lost_alert(site: &Site, at: usize) -> Option<&'static str> {
+    let is_lost = |alert: &AlertHistory| alert.hidden_by.is_some() && !alert.is_open;
+    site.world.hardware.with(at, |hardware| {
+        if hardware.leak.as_ref().is_some_and(|leak| is_lost(&leak.alert)) {
+            return Some("Leak");
+        }
+        let mut harmful =
+            hardware.faults.iter().filter(|(part, fault)| part.is_needed() && fault.failure != Failure::Warning);
+        harmful.any(|(_, fault)| is_lost(&fault.alert)).then_some("CriticalPart")
+    })
 }
 
 /// Notes the faults that have an alert, and that the BMC stops showing.

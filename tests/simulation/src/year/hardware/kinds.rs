@@ -18,6 +18,7 @@ pub(super) const TROUBLES: &[Kind<Trouble>] = &[
     Kind::new(4, leak),
     Kind::new(1, leaks_in_a_rack),
     Kind::new(6, failing_part),
+    Kind::new(4, hidden_fault),
     Kind::new(1, flapping_part),
     Kind::new(1, waived_warning),
     Kind::new(4, unreadable_bmc),
@@ -84,6 +85,21 @@ fn failing_part(scene: &mut Scene<'_>) -> Option<Trouble> {
     let host = scene.host();
     let failure = part_failure(scene, host);
     until_repair(scene, host, vec![failure.into()])
+}
+
+/// The site finds a fault, and then the BMC fails to show it for longer than the quiet time of an alert.
+fn hidden_fault(scene: &mut Scene<'_>) -> Option<Trouble> {
+    let host = scene.host();
+    let (fault, branch) = if scene.chance(50) {
+        (HardwareEvent::Leak { host, drip_secs: None }, Branch::LeakDetection)
+    } else {
+        let part = scene.one_of(&[Part::Fan, Part::Drive, Part::PowerSupply]);
+        (HardwareEvent::Fail { host, part, how: Failure::Critical }, Branch::Parts)
+    };
+    let hiding =
+        HardwareEvent::PartialBmc { host, branch, status: scene.one_of(&[NOT_FOUND, SERVER_ERROR]), secs: 420 };
+    let beginning = vec![fault.into(), Event::Wait(FINDING_SECS), hiding.into(), Event::Wait(360)];
+    Some(vec![beginning, vec![HardwareEvent::Repair { host }.into()]])
 }
 
 /// The part is soon well again, and then fails for good.

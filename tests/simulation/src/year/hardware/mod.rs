@@ -23,7 +23,7 @@ mod watched;
 use anyhow::Result;
 use async_trait::async_trait;
 
-pub(super) use self::{changes::happen, readability::is_obstructed};
+pub(super) use self::{changes::happen, defects::lost_alert, readability::is_obstructed};
 use crate::{
     site::Site,
     year::{
@@ -54,6 +54,7 @@ impl Topic for Hardware {
         power::follow(site);
         for at in 0..site.hosts.len() {
             readability::follow_bmc(site, at);
+            accounts::check_after_restore(site, at);
             site.world.hardware.with(at, defects::note_hidden_faults);
             site.world.hardware.with(at, watched::note_obstacle);
         }

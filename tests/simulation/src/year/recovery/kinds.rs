@@ -3,10 +3,17 @@
 use crate::year::{
     events::{Event, recovery::RecoveryEvent},
     scene::{Kind, Request, Scene, Trouble, from_to, just},
+    tenants,
 };
 
-pub(super) const TROUBLES: &[Kind<Trouble>] =
-    &[Kind::new(2, outage), Kind::new(3, wrong_clock), Kind::new(10, restore), Kind::new(1, deleted_host)];
+/// A restore is listed twice, because it meets every other feature.
+pub(super) const TROUBLES: &[Kind<Trouble>] = &[
+    Kind::new(2, outage),
+    Kind::new(3, wrong_clock),
+    Kind::new(10, restore),
+    Kind::new(5, restore),
+    Kind::new(1, deleted_host),
+];
 
 pub(super) const REQUESTS: &[Kind<Request>] = &[Kind::new(2, restart)];
 
@@ -30,10 +37,16 @@ fn wrong_clock(scene: &mut Scene<'_>) -> Option<Trouble> {
 fn restore(scene: &mut Scene<'_>) -> Option<Trouble> {
     let way_back = if scene.chance(50) { RecoveryEvent::CopyBack } else { RecoveryEvent::Restore };
     let resumption = RecoveryEvent::Resume { force: scene.chance(65) };
+    let mut backup = vec![RecoveryEvent::BackUp.into()];
+    // The backup often lacks a whole tenancy, which has had the time to begin.
+    if scene.chance(70) {
+        backup.extend(tenants::creation(scene, None));
+        backup.push(Event::Wait(240));
+    }
     Some(vec![
         // People make requests before the backup, so that it has work under way.
         vec![Event::Wait(0)],
-        vec![RecoveryEvent::BackUp.into()],
+        backup,
         vec![way_back.into(), Event::Wait(scene.rng.u32(30..120))],
         vec![resumption.into()],
         vec![RecoveryEvent::Recover.into(), Event::Wait(90), RecoveryEvent::Resume { force: false }.into()],

@@ -32,6 +32,7 @@ pub(super) const REQUESTS: &[Kind<Request>] = &[
     Kind::new(3, tokens),
     Kind::new(2, housekeeping),
     Kind::new(3, mistakes),
+    Kind::new(2, short_quarantine),
 ];
 
 /// So many hosts are mostly rented.
@@ -76,6 +77,13 @@ fn quarantine(scene: &mut Scene<'_>) -> Option<Trouble> {
     Some(vec![beginning, vec![TenantEvent::EndQuarantine { host }.into()]])
 }
 
+/// An operator suspects a tenant, and soon finds nothing wrong.
+fn short_quarantine(scene: &mut Scene<'_>) -> Option<Request> {
+    let quarantined = &scene.site.world.tenants.quarantined;
+    let host = scene.server_where(|server| !quarantined.contains(&server.at))?.at + 1;
+    Some(vec![TenantEvent::Quarantine { host }.into(), Event::Wait(180), TenantEvent::EndQuarantine { host }.into()])
+}
+
 fn server_off(scene: &mut Scene<'_>) -> Option<Trouble> {
     let (tenant, name) = names(scene.server()?);
     let start = TenantEvent::Start { tenant: tenant.clone(), name: name.clone() };
@@ -95,7 +103,7 @@ fn arrival(scene: &mut Scene<'_>) -> Option<Request> {
 }
 
 /// A tenant creates a server, often beside one that it has: in the same VPC, or in one of the same kind.
-fn creation(scene: &mut Scene<'_>, host: Option<usize>) -> Vec<Event> {
+pub(in crate::year) fn creation(scene: &mut Scene<'_>, host: Option<usize>) -> Vec<Event> {
     let (tenant, vpc) = match scene.server() {
         Some(neighbour) if scene.chance(30) => (neighbour.tenant.clone(), neighbour.vpc.clone()),
         Some(neighbour) if scene.chance(35) => (neighbour.tenant.clone(), sibling(&neighbour.vpc).to_owned()),
@@ -109,7 +117,7 @@ fn creation(scene: &mut Scene<'_>, host: Option<usize>) -> Vec<Event> {
     events.extend(group.as_ref().map(|group| group_writing(scene, &tenant, group)));
     let name = format!("job{}", scene.rng.u32(..1_000_000));
     let count = if host.is_none() && scene.chance(15) { 2 } else { 1 };
-    let partition = scene.chance(55).then(|| PARTITION.to_owned());
+    let partition = scene.chance(70).then(|| PARTITION.to_owned());
     let image = scene.chance(55);
     events.push(TenantEvent::CreateServer { tenant, name, count, vpc, partition, group, image, host }.into());
     events

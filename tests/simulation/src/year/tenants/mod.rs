@@ -37,7 +37,7 @@ use async_trait::async_trait;
 pub(super) use self::{
     calls::{as_tenant, ask, look},
     effects::happen,
-    kinds::settle,
+    kinds::{creation, settle},
     ready::{NOTICE_GRACE, circumstances},
     servers::{expect_power, forget_power_orders},
 };

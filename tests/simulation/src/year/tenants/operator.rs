@@ -20,6 +20,7 @@ use crate::{logs::SECRET, site::Site, tenants::TENANTS, violation::Check, year::
 pub(super) const IMAGE: &str = "debian";
 /// The address blocks, in the order of the tenants.
 pub(super) const BLOCKS: [&str; 3] = ["10.20.0.0/20", "10.20.16.0/20", "10.20.32.0/20"];
+const QUARANTINE_REASON: &str = "abuse";
 
 pub(super) async fn admit_tenants(site: &Site) -> Result<()> {
     let operators = &site.controller.operators;
@@ -40,7 +41,7 @@ pub(super) async fn admit_tenants(site: &Site) -> Result<()> {
 }
 
 pub(super) async fn quarantine(site: &mut Site, at: usize) -> Result<()> {
-    let state = ManagedHostQuarantineState { reason: Some("abuse".to_owned()), ..Default::default() };
+    let state = ManagedHostQuarantineState { reason: Some(QUARANTINE_REASON.to_owned()), ..Default::default() };
     let machine_id = Some((&site.hosts[at].id).into());
     let mut request = Request::new(SetManagedHostQuarantineStateRequest { machine_id, quarantine_state: Some(state) });
     // Only a call with an author leaves audit events.
@@ -78,13 +79,14 @@ pub(super) fn judge_quarantines(site: &Site) {
     }
 }
 
-/// The operator reads which hosts are quarantined, and leaves it at that.
+/// The operator reads which hosts are quarantined, and leaves it at that. The site ends its own quarantines by itself.
 pub(super) async fn read_quarantines_back(site: &mut Site) {
     site.world.tenants.quarantined.clear();
     for at in 0..site.hosts.len() {
         let request = GetManagedHostQuarantineStateRequest { machine_id: Some((&site.hosts[at].id).into()) };
         let answer = site.watch(site.controller.forge.get_managed_host_quarantine_state(Request::new(request))).await;
-        if answer.is_ok_and(|answer| answer.get_ref().quarantine_state.is_some()) {
+        let reason = answer.ok().and_then(|answer| answer.into_inner().quarantine_state?.reason);
+        if reason.as_deref() == Some(QUARANTINE_REASON) {
             site.world.tenants.quarantined.insert(at);
         }
     }
