@@ -32,6 +32,14 @@ impl Site {
         config.instance_id.as_ref().filter(|_| is_served).map(|id| id.value.clone())
     }
 
+    /// A fenced DPU gets an operator's quarantine with the network of the backup, and keeps it until it is accepted.
+    fn is_fenced_in_quarantine(&self, at: usize) -> bool {
+        let Some((_, config)) = self.primary_config(at) else { return false };
+        let is_quarantined =
+            config.managed_host_config.as_ref().is_some_and(|managed| managed.quarantine_state.is_some());
+        is_quarantined && !self.fenced_dpus(at).is_empty()
+    }
+
     /// After each step, before machines follow their power.
     pub(crate) async fn judge(&mut self) -> Result<()> {
         self.machines.take_changes().iter().try_for_each(|change| self.judge_change(change))?;
@@ -39,7 +47,7 @@ impl Site {
         self.judge_admin_network();
         let Some(careless) = &self.careless else { return Ok(()) };
         for (id, rental) in careless.running() {
-            if self.served_instance(rental.host).as_ref() != Some(id) {
+            if self.served_instance(rental.host).as_ref() != Some(id) && !self.is_fenced_in_quarantine(rental.host) {
                 self.harm(rental.host, "is cut off from its network");
             }
         }

@@ -5,7 +5,7 @@ use proto::MachineId;
 use types::Timestamp;
 
 use crate::{
-    interlocks::unknown_tenant_risk,
+    interlocks::{lost_hand_over, unknown_tenant_risk},
     ops::{
         caller::{Caller, Permission},
         context::{Change, Operations},
@@ -58,13 +58,21 @@ async fn change_quarantine(
         tx.confirm().await?;
         return Ok(host.quarantine);
     }
-    if wanted.is_some() && tx.host_record(id).await?.dpu_positions().is_none() {
+    let record = tx.host_record(id).await?;
+    if wanted.is_some() && record.dpu_positions().is_none() {
         return Err(OpError::FailedPrecondition(format!(
             "host {} has no DPUs that could block its traffic: cut it off in the site's own network",
             host.name
         )));
     }
-    tx.set_host_network(id, host.desired_network_version, host.use_admin_network, wanted.as_ref(), now).await?;
+    let mut use_admin_network = host.use_admin_network;
+    // Only the DPUs' reports show a hand-over since the backup. On the admin network they would stop naming the instance,
+    // and accepting them would then have its disks erased.
+    if for_fenced && lost_hand_over::is_shown_by_dpus(&record) {
+        tx.put_finding(id, &lost_hand_over::finding(&record, now)).await?;
+        use_admin_network = false;
+    }
+    tx.set_host_network(id, host.desired_network_version, use_admin_network, wanted.as_ref(), now).await?;
     if host.quarantine.is_some() != wanted.is_some()
         && let Some(instance) = tx.instance_on(id).await?
     {
