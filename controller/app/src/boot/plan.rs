@@ -70,6 +70,10 @@ pub(crate) fn plan<'a>(service: &BootService, record: &'a HostRecord, request: R
     }
     match request.choice {
         None => Plan::Wait("the rules choose nothing in the present state"),
+        // The database has gone back to before a release, after which the DPU has left the tenant's network.
+        Some(BootTarget::Disk) if request.route == Route::AdminAddress && !record.host.use_admin_network => {
+            Plan::Wait("this host has asked from the admin network, where no tenant's system may run")
+        }
         Some(BootTarget::Disk) => Plan::Disk,
         // The backup may be from before an installation or an allocation.
         Some(_) if request.paused => Plan::Wait("the site is paused"),
