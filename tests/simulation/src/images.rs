@@ -7,10 +7,13 @@ use host_agent::{
     Answer, Call,
     simulated::{Fault, Image, Request},
 };
-use proto::forge::{MachineCleanupInfo, forge_client::ForgeClient, forge_server::ForgeServer};
+use proto::{
+    forge::{MachineCleanupInfo, forge_client::ForgeClient, forge_server::ForgeServer},
+    site::{ListWipesRequest, site_server::Site as _},
+};
 use types::installer::Report;
 
-use crate::{bmc::Machine, machines::System, site::Site};
+use crate::{bmc::Machine, machines::System, site::Site, violation::Check};
 
 impl Site {
     /// A host has booted, or its discovery image asks for work.
@@ -118,13 +121,29 @@ impl Site {
             Call::Cleaned(_) => Some("is cleaned: in vain"),
             _ => None,
         };
+        let has_failed_to_clean = matches!(call, Call::Cleaned(_)) && !host.machine.is_blank();
         let (id, forge) = (host.id.clone(), ForgeClient::new(ForgeServer::new(self.controller.forge.clone())));
         let answer = self.call(call.send(forge, &id)).await?;
         if let Some(what) = what {
             let detail = answer.as_ref().err().map_or("", tonic::Status::message);
             self.say(&format!("{} {what}", self.hosts[at].name), detail);
         }
+        if has_failed_to_clean && answer.is_ok() && self.is_year() {
+            self.judge_wipe_records(at).await;
+        }
         Ok(answer)
+    }
+
+    /// The records of a cleaning that has left data name a disk that is not wiped.
+    async fn judge_wipe_records(&self, at: usize) {
+        let name = &self.hosts[at].name;
+        let request = tonic::Request::new(ListWipesRequest { host: name.clone(), ..Default::default() });
+        let Ok(listed) = self.watch(self.controller.operators.list_wipes(request)).await else { return };
+        let wipes = listed.into_inner().wipes;
+        let Some(newest) = wipes.first() else { return };
+        if wipes.iter().filter(|wipe| wipe.at == newest.at).all(|wipe| wipe.result == "wiped") {
+            self.violation_on(at, Check::Wipe, &format!("all disks of {name} are recorded as wiped, but data is left"));
+        }
     }
 
     /// Lets the image wipe, and looks at the drives.

@@ -81,6 +81,10 @@ fn of_part(host: &Host, hardware: &HostHardware, part: Part, fault: &PartFault) 
     if !part.is_needed() || fault.failure == Failure::Warning {
         return None;
     }
+    // Without a reading, a sensor counts as broken unless the system's health says more (docs/sensors.md).
+    if fault.failure == Failure::NoReading && !hardware.rolls_up(part) {
+        return None;
+    }
     let name = part.name();
     if let Some(cause) = fault.alert.hidden_by {
         return Some(defect(name, format!("its {name} has failed, and the alert has ended when {cause}"), KNOWN_GRACE));

@@ -61,6 +61,8 @@ fn is_done_on(machine: &Machine, order: PowerOrder) -> bool {
 /// Notes the orders that are carried out. That has to happen often, since the rules may soon turn a host on again.
 pub(super) fn follow(site: &mut Site) {
     let orders = &mut site.world.orders;
+    // The deletion of a host ends its requests.
+    orders.power.retain(|at, _| site.truth.host(&site.hosts[*at].id).is_some());
     orders.turned_off.retain(|at| !site.machines.with(&site.hosts[*at].bmc, |machine| machine.on));
     orders.power.retain(|at, order| {
         let is_done = site.machines.with(&site.hosts[*at].bmc, |machine| is_done_on(machine, *order));

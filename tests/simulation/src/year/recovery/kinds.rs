@@ -6,14 +6,8 @@ use crate::year::{
     tenants,
 };
 
-/// A restore is listed twice, because it meets every other feature.
-pub(super) const TROUBLES: &[Kind<Trouble>] = &[
-    Kind::new(2, outage),
-    Kind::new(3, wrong_clock),
-    Kind::new(10, restore),
-    Kind::new(5, restore),
-    Kind::new(1, deleted_host),
-];
+pub(super) const TROUBLES: &[Kind<Trouble>] =
+    &[Kind::new(2, outage), Kind::new(3, wrong_clock), Kind::new(10, restore), Kind::new(1, deleted_host)];
 
 pub(super) const REQUESTS: &[Kind<Request>] = &[Kind::new(2, restart)];
 
