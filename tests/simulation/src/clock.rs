@@ -13,11 +13,13 @@ pub(crate) struct Clock {
     wall: Duration,
     elapsed: Duration,
     jumps: u64,
+    /// The elapsed time at the last jump.
+    jumped_at: Option<Duration>,
 }
 
 impl Clock {
     pub(crate) fn start() -> Self {
-        let clock = Self { wall: START, elapsed: Duration::ZERO, jumps: 0 };
+        let clock = Self { wall: START, elapsed: Duration::ZERO, jumps: 0, jumped_at: None };
         clock.set();
         clock
     }
@@ -42,9 +44,14 @@ impl Clock {
         self.jumps
     }
 
+    pub(crate) fn has_jumped_within(&self, time: Duration) -> bool {
+        self.jumped_at.is_some_and(|at| self.elapsed() < at + time)
+    }
+
     /// Somebody sets the controller's wall clock.
     pub(crate) fn jump(&mut self, seconds: i64) {
         self.jumps += 1;
+        self.jumped_at = Some(self.elapsed());
         let by = Duration::from_secs(seconds.unsigned_abs());
         self.wall = if seconds < 0 { self.wall.saturating_sub(by) } else { self.wall + by };
         self.set();

@@ -80,6 +80,8 @@ impl Site {
             && self.depth == 0
             && job.timer.is_none_or(|timer| timer > types::steady_now() + MAX_POLL_INTERVAL)
             && self.hosts[at].lost_events == Some(self.lost_events())
+            // Until each machine has reported again, its last report has a time from before the jump.
+            && !self.clock.has_jumped_within(MAX_POLL_INTERVAL)
     }
 
     /// How many faults there were that only the sweep makes up for.

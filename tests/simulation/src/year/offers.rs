@@ -27,6 +27,8 @@ pub(super) fn judge_hosts(site: &Site, shown: &Shown) -> Vec<usize> {
                 let text = format!("{} is on offer, but {}", host.name, defect.text);
                 site.suspect(Check::Offer, &subject, defect.grace, text);
             }
+        } else if shown.hosts[at].is_none() && site.world.recovery.deleted_hosts.contains(&at) {
+            continue;
         } else if !is_rented(site, at) && !defects.any(|defect| defect.needs_repair) {
             judge_idle_host(site, &host.name, shown.hosts[at].as_ref());
             idle.push(at);

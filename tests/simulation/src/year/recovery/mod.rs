@@ -88,6 +88,7 @@ impl Topic for Recovery {
 pub(super) async fn happen(site: &mut Site, event: &RecoveryEvent) -> Result<()> {
     match *event {
         RecoveryEvent::AddHostAgain { host } => {
+            site.world.recovery.deleted_hosts.remove(&(host - 1));
             site.world.rule_edits.lost_hosts.insert(host - 1);
         }
         RecoveryEvent::Restart => kill_controller(site, Duration::ZERO),
@@ -117,6 +118,7 @@ fn kill_controller(site: &mut Site, outage: Duration) {
 async fn delete_host(site: &mut Site, at: usize) -> Result<()> {
     if site.hosts[at].disk.is_none() && !site.is_held(at) && Shown::read(site).await?.is_on_offer(at) {
         site.ask_for(at, "force_delete").await?;
+        site.world.recovery.deleted_hosts.insert(at);
     }
     Ok(())
 }
