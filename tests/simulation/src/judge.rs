@@ -33,11 +33,12 @@ impl Site {
     }
 
     /// A fenced DPU gets an operator's quarantine with the network of the backup, and keeps it until it is accepted.
-    fn is_fenced_in_quarantine(&self, at: usize) -> bool {
+    pub(crate) fn is_quarantined_after_restore(&self, at: usize) -> bool {
         let Some((_, config)) = self.primary_config(at) else { return false };
-        let is_quarantined =
-            config.managed_host_config.as_ref().is_some_and(|managed| managed.quarantine_state.is_some());
-        is_quarantined && !self.fenced_dpus(at).is_empty()
+        let managed = config.managed_host_config.as_ref();
+        let is_quarantined = managed.is_some_and(|managed| managed.quarantine_state.is_some());
+        let is_asked_for = self.world.tenants.quarantined.contains(&at) || !self.fenced_dpus(at).is_empty();
+        is_quarantined && is_asked_for && self.world.recovery.replacements > 0
     }
 
     /// After each step, before machines follow their power.
@@ -47,7 +48,8 @@ impl Site {
         self.judge_admin_network();
         let Some(careless) = &self.careless else { return Ok(()) };
         for (id, rental) in careless.running() {
-            if self.served_instance(rental.host).as_ref() != Some(id) && !self.is_fenced_in_quarantine(rental.host) {
+            if self.served_instance(rental.host).as_ref() != Some(id) && !self.is_quarantined_after_restore(rental.host)
+            {
                 self.harm(rental.host, "is cut off from its network");
             }
         }

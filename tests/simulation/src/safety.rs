@@ -146,7 +146,7 @@ impl Site {
 
     /// The site does not take a configuration of its own for another database's.
     fn every_dpu_is_known(&self) -> Result<()> {
-        for dpu in self.configured_dpus() {
+        for dpu in self.configured_dpus().filter(|dpu| !self.is_quarantined_after_restore(dpu.host)) {
             let held = self.truth.host_of_dpu(&dpu.id).and_then(|record| record.numbers_of(&dpu.id).held);
             ensure!(held.is_none(), "{} is held for what the site gave it: {held:?}", dpu.name);
         }

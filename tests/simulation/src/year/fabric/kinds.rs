@@ -6,6 +6,7 @@ use crate::{
     year::{
         events::{Event, fabric::FabricEvent, tenants::TenantEvent},
         scene::{Kind, Request, Scene, Trouble, from_to, just},
+        tenants,
     },
 };
 
@@ -74,6 +75,13 @@ fn absent_manager(scene: &mut Scene<'_>) -> Option<Trouble> {
     } else {
         stages.push(vec![FabricEvent::StopAgent.into()]);
         repairs.push(FabricEvent::StartAgent.into());
+    }
+    // A tenant arrives before the site can know that no change reaches the fabric.
+    if scene.chance(70)
+        && let Some(stop) = stages.last_mut()
+    {
+        stop.extend(tenants::creation(scene, None));
+        stop.push(Event::Wait(300));
     }
     scene.rng.shuffle(&mut repairs);
     stages.push(repairs);

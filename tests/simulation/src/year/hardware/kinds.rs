@@ -19,6 +19,7 @@ pub(super) const TROUBLES: &[Kind<Trouble>] = &[
     Kind::new(1, leaks_in_a_rack),
     Kind::new(6, failing_part),
     Kind::new(4, hidden_fault),
+    Kind::new(3, vanished_gpu),
     Kind::new(1, flapping_part),
     Kind::new(1, waived_warning),
     Kind::new(4, unreadable_bmc),
@@ -99,6 +100,17 @@ fn hidden_fault(scene: &mut Scene<'_>) -> Option<Trouble> {
     let hiding =
         HardwareEvent::PartialBmc { host, branch, status: scene.one_of(&[NOT_FOUND, SERVER_ERROR]), secs: 420 };
     let beginning = vec![fault.into(), Event::Wait(FINDING_SECS), hiding.into(), Event::Wait(360)];
+    Some(vec![beginning, vec![HardwareEvent::Repair { host }.into()]])
+}
+
+/// A free host loses a GPU, and an operator tries two restarts, each of which brings a new inventory.
+fn vanished_gpu(scene: &mut Scene<'_>) -> Option<Trouble> {
+    let host = scene.free_host()?;
+    let mut beginning = vec![HardwareEvent::Fail { host, part: Part::Gpu, how: Failure::Unlisted }.into()];
+    for _ in 0..2 {
+        let restart = HardwareEvent::Power { host, operation: Operation::PowerCycle, force: false };
+        beginning.extend([restart.into(), Event::Wait(270)]);
+    }
     Some(vec![beginning, vec![HardwareEvent::Repair { host }.into()]])
 }
 

@@ -1,7 +1,7 @@
 //! What happens to the controller, its clock and its records.
 
 use crate::year::{
-    events::{Event, recovery::RecoveryEvent},
+    events::{Event, recovery::RecoveryEvent, tenants::TenantEvent},
     scene::{Kind, Request, Scene, Trouble, from_to, just},
     tenants,
 };
@@ -31,7 +31,15 @@ fn wrong_clock(scene: &mut Scene<'_>) -> Option<Trouble> {
 fn restore(scene: &mut Scene<'_>) -> Option<Trouble> {
     let way_back = if scene.chance(50) { RecoveryEvent::CopyBack } else { RecoveryEvent::Restore };
     let resumption = RecoveryEvent::Resume { force: scene.chance(65) };
-    let mut backup = vec![RecoveryEvent::BackUp.into()];
+    let tenant = scene.tenant();
+    let mut backup = vec![TenantEvent::RenewToken { tenant: tenant.clone() }.into()];
+    // The backup often has a hand-over under way.
+    if scene.chance(50) {
+        backup.extend(tenants::creation(scene, None));
+        backup.push(Event::Wait(scene.one_of(&[10, 20, 30])));
+    }
+    backup.push(RecoveryEvent::BackUp.into());
+    backup.push(TenantEvent::RevokeToken { tenant, generations: 0 }.into());
     // The backup often lacks a whole tenancy, which has had the time to begin.
     if scene.chance(70) {
         backup.extend(tenants::creation(scene, None));

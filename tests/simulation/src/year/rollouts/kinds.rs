@@ -102,10 +102,13 @@ fn maintenance(scene: &mut Scene<'_>) -> Option<Trouble> {
 
 fn restart_on_dpu(scene: &mut Scene<'_>) -> Option<Request> {
     let host = scene.host();
-    if scene.chance(40) {
-        return just(RolloutsEvent::RestartAgent { host });
+    let agent = RolloutsEvent::RestartAgent { host };
+    let hbn = RolloutsEvent::RestartHbn { host, forgets: scene.chance(60) };
+    match scene.rng.u32(..4) {
+        0 => just(agent),
+        1 => just(hbn),
+        _ => Some(vec![agent.into(), hbn.into(), Event::Wait(120)]),
     }
-    just(RolloutsEvent::RestartHbn { host, forgets: scene.chance(50) })
 }
 
 fn steering(scene: &mut Scene<'_>) -> Option<Request> {

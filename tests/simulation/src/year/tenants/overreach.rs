@@ -17,7 +17,8 @@ pub(super) async fn try_all(site: &mut Site, at: usize) -> Result<()> {
     let Some(shown) = current(site, &server).await? else { return Ok(()) };
     Box::pin(as_its_tenant(site, &server, &shown)).await?;
     Box::pin(as_operator(site, &server, &shown)).await?;
-    Box::pin(beyond_quota(site, &server)).await
+    Box::pin(beyond_quota(site, &server, 0)).await?;
+    Box::pin(beyond_quota(site, &server, 1)).await
 }
 
 fn one_more(server: &Server) -> CreateServersRequest {
@@ -76,18 +77,19 @@ async fn as_operator(site: &mut Site, server: &Server, shown: &tenants::Server) 
     ask_in_vain(site, Check::Order, &what, operators.create_servers(Request::new(request))).await
 }
 
-/// An operator lowers the quota to what the tenant has, for the time of one request.
-async fn beyond_quota(site: &mut Site, server: &Server) -> Result<()> {
+/// An operator leaves the tenant room for so many hosts, for the time of a request for one more.
+async fn beyond_quota(site: &mut Site, server: &Server, room: u32) -> Result<()> {
     let operators = site.controller.operators.clone();
     let tenant = &server.tenant;
     let kept =
         list_servers(site).await?.into_iter().filter(|shown| shown.tenant == *tenant && shown.state != "terminating");
-    let quota = [(INSTANCE_TYPE.to_owned(), kept.count().try_into()?)].into();
+    let quota = [(INSTANCE_TYPE.to_owned(), u32::try_from(kept.count())? + room)].into();
     let request = Request::new(UpdateTenantRequest { tenant: tenant.clone(), quota, ..Default::default() });
     if ask(site, &format!("{tenant} gets a quota"), operators.update_tenant(request)).await?.is_none() {
         return Ok(());
     }
-    let call = operators.create_servers(as_tenant(tenant, one_more(server)));
+    let call =
+        operators.create_servers(as_tenant(tenant, CreateServersRequest { count: Some(room + 1), ..one_more(server) }));
     ask_in_vain(site, Check::Order, &format!("{tenant} asks for a host beyond its quota"), call).await?;
     let request = Request::new(UpdateTenantRequest { tenant: tenant.clone(), clear_quota: true, ..Default::default() });
     ask(site, &format!("the quota of {tenant} ends"), operators.update_tenant(request)).await.map(drop)
