@@ -31,6 +31,9 @@ impl Site {
         }
         if self.world.recovery.accepted_hosts.contains(&at) {
             text += ", after an operator has accepted its fenced DPU";
+            if self.world.recovery.opened_hosts.contains(&at) {
+                text += " and has ended its quarantine before its restart";
+            }
         }
         if self.has_inherited_dpu(at) {
             text += ", while its DPU runs what a lost database gave it";
