@@ -134,21 +134,23 @@ async fn a_lost_lease_is_offered_again(database: &Database) {
     let followed = site.operators.follow_work(Request::new(site::ListWorkRequest::default())).await.unwrap();
     let mut followed = followed.into_inner();
     let order = site.offered(SUPPRESS, "host-1").await;
+    // The stream joins changes that follow each other closely, so each step waits for its own.
+    let mut follows = async |status: &str, lease| {
+        let change = tokio::time::timeout(Duration::from_secs(30), followed.next()).await.unwrap().unwrap().unwrap();
+        assert_eq!((&change.id, change.status.as_str(), change.lease), (&order.id, status, lease));
+    };
+    follows("offered", 0).await;
     let first = site.take(&order, "dhcp-1", 1).await.unwrap();
+    follows("taken", 1).await;
+    follows("offered", 1).await;
     assert_eq!(site.offered(SUPPRESS, "host-1").await.id, order.id);
     let second = site.take(&order, "dhcp-2", 60).await.unwrap();
+    follows("taken", 2).await;
     assert_eq!(second.lease, 2);
     assert_eq!(kind(site.say(&first, done(&[])).await), (Code::Aborted, "lost lease".into()));
     site.say(&second, done(&[])).await.unwrap();
     site.until(1, "the next state", |record| record.life.state.as_str() != SUPPRESSING).await;
-    let mut seen = Vec::new();
-    while seen.last().is_none_or(|(status, _)| status != "done") {
-        let change = tokio::time::timeout(Duration::from_secs(30), followed.next()).await.unwrap().unwrap().unwrap();
-        assert_eq!(change.id, order.id);
-        seen.push((change.status, change.lease));
-    }
-    let seen: Vec<_> = seen.iter().map(|(status, lease)| (status.as_str(), *lease)).collect();
-    assert_eq!(seen, [("offered", 0), ("taken", 1), ("offered", 1), ("taken", 2), ("done", 2)]);
+    follows("done", 2).await;
     running.stop().await;
 }
 
