@@ -184,7 +184,6 @@ impl Site {
 
     pub(crate) async fn accept_dpu(&mut self, at: usize, dpu: String) -> Result<()> {
         self.world.recovery.accepted_hosts.insert(at);
-        self.world.recovery.opened_hosts.remove(&at);
         self.count("DPUs accepted");
         let what = format!("{dpu} is accepted");
         let operators = self.controller.operators.clone();

@@ -24,16 +24,9 @@ impl Site {
         }
         if self.world.recovery.lost_hand_overs.contains(&at) {
             text += ", after the database has gone back to before its hand-over";
-            let record = self.truth.host(&self.hosts[at].id);
-            if record.is_some_and(|record| record.life.state.as_str().starts_with("HostReprovision")) {
-                text += ", and into an update of its firmware";
-            }
         }
         if self.world.recovery.accepted_hosts.contains(&at) {
             text += ", after an operator has accepted its fenced DPU";
-            if self.world.recovery.opened_hosts.contains(&at) {
-                text += " and has ended its quarantine before its restart";
-            }
         }
         if self.has_inherited_dpu(at) {
             text += ", while its DPU runs what a lost database gave it";

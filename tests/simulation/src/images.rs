@@ -115,13 +115,13 @@ impl Site {
 
     async fn image_calls(&mut self, at: usize, call: Call) -> Result<Answer> {
         let host = &self.hosts[at];
+        let has_failed_to_clean = matches!(call, Call::Cleaned(_)) && !host.machine.is_blank();
         let what = match call {
             Call::Discovered => Some("reports its inventory"),
-            Call::Cleaned(_) if host.machine.is_blank() => Some("is cleaned: no data is left"),
-            Call::Cleaned(_) => Some("is cleaned: in vain"),
+            Call::Cleaned(_) if has_failed_to_clean => Some("is cleaned: in vain"),
+            Call::Cleaned(_) => Some("is cleaned: no data is left"),
             _ => None,
         };
-        let has_failed_to_clean = matches!(call, Call::Cleaned(_)) && !host.machine.is_blank();
         let (id, forge) = (host.id.clone(), ForgeClient::new(ForgeServer::new(self.controller.forge.clone())));
         let answer = self.call(call.send(forge, &id)).await?;
         if let Some(what) = what {

@@ -16,8 +16,9 @@ use std::fmt;
 use fleet::{HostRecord, Outcome};
 use proto::site;
 use rules::Harm;
+use types::Timestamp;
 
-use super::{tenancy::Tenancy, unreadable::Unreadable};
+use super::{Intent, lost_hand_over, tenancy::Tenancy, unknown_tenant_risk, unreadable::Unreadable};
 
 /// One of the questions that are asked before a machine is changed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -103,6 +104,16 @@ impl Hold {
         Some(Self { action: Self::DECISIONS, cause: Cause::Unreadable(unreadable.describe()) })
     }
 
+    /// Returns the hold on a host whose hand-over a restore has lost. Its rules may wait for something that the hold keeps
+    /// from happening, such as a change of its partitions, and would then never come to an action that is refused.
+    pub(crate) fn for_lost_hand_over(record: &HostRecord, undeclared_since: Option<Timestamp>) -> Option<Self> {
+        if !lost_hand_over::is_open(record) {
+            return None;
+        }
+        let cause = unknown_tenant_risk(record, undeclared_since).unwrap_or(Cause::LostHandOver);
+        Some(Self { action: Intent::HAND_OVER, cause })
+    }
+
     /// Returns the interlock that the cause belongs to.
     pub(crate) fn interlock(&self) -> Interlock {
         match self.cause {
@@ -162,6 +173,11 @@ impl Hold {
             Cause::Restored => format!(
                 "its primary DPU has not reported since the restore, so it may have a tenant. {pass} says that the \
                  database is right about it"
+            ),
+            Cause::LostHandOver if Tenancy::may_exist(record) => format!(
+                "the backup is from before its hand-over after an update or a reinstallation, so its tenant may have it \
+                 back already. If so, run `sitectl interlock return {host}`. Otherwise {pass} lets that work go on, which \
+                 restarts it"
             ),
             Cause::LostHandOver => format!(
                 "the backup is from before its hand-over, so its tenant may use it already. If so, run \

@@ -41,6 +41,9 @@ pub(crate) struct Intent {
 }
 
 impl Intent {
+    /// The name of a move that gives a host to its tenant.
+    pub(super) const HAND_OVER: &'static str = "hand-over";
+
     /// Describes an action in one step of a decision.
     pub(crate) fn action(
         record: &HostRecord,
@@ -95,7 +98,7 @@ impl Intent {
         let name = match deed {
             Deed::Deletes => "delete",
             Deed::Decommissions => "decommission",
-            _ => "hand-over",
+            _ => Self::HAND_OVER,
         };
         Self { changes_machines: false, ..Self::new(name, deed) }
     }

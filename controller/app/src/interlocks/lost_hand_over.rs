@@ -4,12 +4,13 @@
 //!
 //! **The failure that this prevents.** A backup has an instance on its way to its tenant, who has used it since. The
 //! rules would switch the host's network and restart it again. No DPU can tell, because the restart changes no version.
+//! The same goes for a host that was on its way back to its tenant, as in an update of its firmware.
 //!
 //! **Steps.**
 //!
 //! 1. The host gets a finding: from `sitectl resume` if the backup has it on its tenant's network, and from
 //!    `sitectl dpu accept` or a quarantine if only its DPUs do. It stays on that network.
-//! 2. While it has the finding, nothing that changes a machine is done.
+//! 2. While it has the finding, nothing that changes a machine is done, and the host is shown as held.
 //! 3. `sitectl interlock return` says that the tenant has the host, and a release of the instance assumes so.
 //!    `sitectl interlock pass` has the rules go on from where the backup was.
 
@@ -39,11 +40,11 @@ pub(crate) fn was_on_admin_network(record: &HostRecord) -> bool {
     record.finding(&record.host.id, FindingId::LOST_HAND_OVER).is_some_and(|finding| finding.value == true)
 }
 
-/// True if a restored database has the host on its tenant's network, but not yet in use.
+/// True if a restored database has the host on its tenant's network, but not yet in use, or not in use again.
 pub(crate) fn is_shown_by_backup(record: &HostRecord, rules: &RuleSet) -> bool {
     unreleased_instance(record).is_some()
         && !record.host.use_admin_network
-        && !Tenancy::may_exist(record)
+        && (!Tenancy::may_exist(record) || Tenancy::is_interrupted(record))
         && !rules.is_for(Purpose::InUse, &record.life.state)
 }
 

@@ -48,6 +48,11 @@ impl Tenancy {
         Self::for_host(record) != Ok(None)
     }
 
+    /// True if the host's tenant has agreed to an interruption, and does not have the host back yet.
+    pub(crate) fn is_interrupted(record: &HostRecord) -> bool {
+        matches!(Self::for_host(record), Ok(Some(tenancy)) if tenancy.consent != Consent::Nothing)
+    }
+
     /// Returns the tenancy that replaces an unreadable one from `stored_at`: the tenant uses the host, and has agreed to
     /// nothing. Returns `None` if the unreadable one was a former instance's. A tenancy would then let the present
     /// instance past the interlock `wipe`.

@@ -14,6 +14,7 @@
 //!    [quarantine](quarantine_until_restart), which ends with the flag.
 //! 5. A host that starts before its DPU finds nothing to boot on the network, and may boot its disk. So a host with a
 //!    tenant's disks gets the same [while that DPU is down](may_boot_on_admin_network), whoever has switched the power.
+//! 6. An operator's quarantine can take the place of that one. Neither [can be ended](needs_quarantine) before the restart.
 
 use fleet::{FindingId, HostRecord, Quarantine};
 use rules::{RuleSet, Snapshot};
@@ -57,8 +58,13 @@ pub(crate) fn quarantine_until_restart() -> Quarantine {
     Quarantine { reason: Some(QUARANTINE_REASON.to_owned()) }
 }
 
+/// True if only a quarantine keeps a tenant's system off the admin network.
+pub(crate) fn needs_quarantine(record: &HostRecord) -> bool {
+    record.host.use_admin_network && may_run(record)
+}
+
 /// True if the host has that quarantine, and has been restarted or is back on its tenant's network.
 pub(crate) fn is_quarantine_over(record: &HostRecord) -> bool {
     let reason = record.host.quarantine.as_ref().and_then(|quarantine| quarantine.reason.as_deref());
-    reason == Some(QUARANTINE_REASON) && (!may_run(record) || !record.host.use_admin_network)
+    reason == Some(QUARANTINE_REASON) && !needs_quarantine(record)
 }

@@ -192,8 +192,8 @@ pub(super) async fn update_findings(
 ) -> Result<bool, StoreError> {
     let tenancy = Tenancy::due(record, rules, || context.snapshot(record));
     let is_settled = is_doubt_settled(record);
-    let needs_quarantine = tenant_system::may_boot_on_admin_network(record);
-    let has_started = needs_quarantine || tenant_system::may_have_started(record, rules, || context.snapshot(record));
+    let may_boot_disk = tenant_system::may_boot_on_admin_network(record);
+    let has_started = may_boot_disk || tenant_system::may_have_started(record, rules, || context.snapshot(record));
     let is_quarantine_over = tenant_system::is_quarantine_over(record);
     if tenancy.is_none() && !is_settled && !has_started && !is_quarantine_over {
         return Ok(false);
@@ -205,7 +205,7 @@ pub(super) async fn update_findings(
     if has_started {
         tx.put_finding(&record.host.id, &Finding::new(FindingId::TENANT_SYSTEM, true, Timestamp::now())).await?;
     }
-    if needs_quarantine {
+    if may_boot_disk {
         begin_quarantine(&mut tx, &record.host.id).await?;
     } else if is_quarantine_over {
         end_quarantine(&mut tx, &record.host.id).await?;

@@ -124,7 +124,8 @@ impl Worker {
         let mut snapshot = context.snapshot(record);
         let (image_retry, image_hold) = upkeep::order_image_work(context, record, rules, &snapshot).await?;
         let hold = image_hold
-            .or_else(|| interlocking::boot_hold(record, rules, &snapshot, &self.circumstances(rules, &snapshot)));
+            .or_else(|| interlocking::boot_hold(record, rules, &snapshot, &self.circumstances(rules, &snapshot)))
+            .or_else(|| Hold::for_lost_hand_over(record, context.store.undeclared_since()));
         let until_overdue = facts::until_overdue(&snapshot, rules);
         self.update_gauges(record, rules, &snapshot);
 
@@ -235,7 +236,7 @@ impl Worker {
     }
 
     /// Carries a decision out, unless an interlock refuses it. A host that would only wait shows `hold`, which is on its
-    /// boot, its image's order or the reads of its BMCs.
+    /// boot, its image's order, its hand-over or the reads of its BMCs.
     async fn carry_out(
         &self,
         record: &HostRecord,

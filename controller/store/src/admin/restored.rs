@@ -53,6 +53,7 @@ impl Tx {
         }
         self.fail_restored_installations(now).await?;
         self.drop_restored_requests().await?;
+        self.withdraw_restored_approvals().await?;
         self.date_restored_reports(now).await?;
         let newest = self.hosts().await?.iter().map(|host| host.desired_network_version.micros()).max();
         self.put_site_note(NEWEST, &newest.unwrap_or_default().to_string()).await?;
@@ -85,13 +86,30 @@ impl Tx {
     /// Drops the requests that must not be carried out twice: a second reinstallation would destroy a tenant's data.
     async fn drop_restored_requests(&mut self) -> Result<()> {
         for kind in [RequestKind::CustomIpxe, RequestKind::InstanceReboot, RequestKind::Maintenance] {
-            let hosts = sqlx::query("SELECT host_id FROM requests WHERE kind = $1").bind(kind.to_string());
-            for row in hosts.fetch_all(&mut *self.inner).await.map_err(failed("reading requests"))? {
-                let host: MachineId = Row(&row).parsed("host_id")?;
+            for host in self.hosts_with_request(kind).await? {
                 self.remove_request(&host, kind).await?;
             }
         }
         Ok(())
+    }
+
+    /// A tenant agrees to one interruption, which may have happened since the backup. So its updates wait for it again.
+    async fn withdraw_restored_approvals(&mut self) -> Result<()> {
+        for kind in [RequestKind::HostReprovision, RequestKind::DpuReprovision] {
+            for host in self.hosts_with_request(kind).await? {
+                let Some(mut update) = self.host_record(&host).await?.request(kind).cloned() else { continue };
+                if update.arguments.remove("approved").is_some() {
+                    self.put_request(&host, &update).await?;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    async fn hosts_with_request(&mut self, kind: RequestKind) -> Result<Vec<MachineId>> {
+        let query = sqlx::query("SELECT host_id FROM requests WHERE kind = $1").bind(kind.to_string());
+        let rows = query.fetch_all(&mut *self.inner).await.map_err(failed("reading requests"))?;
+        rows.iter().map(|row| Row(row).parsed("host_id")).collect()
     }
 }
 

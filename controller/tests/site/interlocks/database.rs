@@ -102,6 +102,27 @@ async fn a_host_with_a_fenced_dpu_can_be_quarantined_and_deleted_by_force() {
 }
 
 #[tokio::test]
+async fn no_quarantine_ends_before_the_host_of_an_accepted_dpu_has_restarted() {
+    for is_operators in [false, true] {
+        let site = ManagedSite::start(1, RESTARTS).await;
+        site.report(serving(1, 7)).await.unwrap();
+        if is_operators {
+            quarantine(&site).await;
+        }
+        accept(&site).await.unwrap();
+        let operator = app::ops::Caller::new(app::ops::Role::Operator, None);
+        let refusal = site.app.operations().clear_quarantine(&operator, &host(1)).await.unwrap_err();
+        assert!(refusal.to_string().contains("would get onto the admin network"), "{refusal}");
+        assert!(site.record(1).await.host.quarantine.is_some());
+
+        settle(&site, 1).await;
+        assert_eq!(site.bmc(1).resets(), ["ForceRestart"]);
+        site.app.operations().clear_quarantine(&operator, &host(1)).await.unwrap();
+        assert!(site.record(1).await.host.quarantine.is_none());
+    }
+}
+
+#[tokio::test]
 async fn no_host_is_taken_over_unwiped_after_a_dpu_has_shown_an_unknown_tenant() {
     for has_shown in [false, true] {
         let site = ManagedSite::start(1, "Ready").await;

@@ -14,8 +14,6 @@ pub(crate) struct Recovery {
     pub(crate) accepted_hosts: BTreeSet<usize>,
     /// The hosts whose instance a backup had from before its hand-over, until they are next free and wiped.
     pub(crate) lost_hand_overs: BTreeSet<usize>,
-    /// An operator has ended the quarantine of these hosts after accepting their DPUs, and before their restart.
-    pub(crate) opened_hosts: BTreeSet<usize>,
     /// An operator has deleted these hosts, and has yet to add them again.
     pub(crate) deleted_hosts: BTreeSet<usize>,
     /// The hosts that an operator has quarantined in order to accept their DPUs.

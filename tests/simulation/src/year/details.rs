@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::{
     fabric::has_fabric_trouble,
-    hardware::{is_obstructed, lost_alert},
+    hardware::{KNOWN_GRACE, is_obstructed, lost_alert},
     rollouts::has_obstacle,
     shown::Shown,
     tenants::{NOTICE_GRACE, circumstances},
@@ -18,8 +18,6 @@ use crate::{
 
 /// The end of a part's fault shows with the next full pass and the quiet time, which are 13 minutes (docs/sensors.md).
 const STALE_GRACE: Duration = Duration::from_secs(20 * 60);
-/// A known fault needs no time to be found. The loss of its alert has to show in two rounds of the judge.
-const LOST_GRACE: Duration = Duration::from_secs(30);
 /// Within this time, the operator has followed each runbook several times, and a failed update has had its second try.
 const RECOVERY_GRACE: Duration = Duration::from_secs(90 * 60);
 
@@ -35,7 +33,7 @@ pub(super) fn judge(site: &Site, shown: &Shown) {
             suspect("the warning", NOTICE_GRACE, &format!("its tenant is not told of the alert {alert}"));
         }
         if let Some(alert) = lost_alert(site, server.at) {
-            suspect("the lost warning", LOST_GRACE, &format!("the alert {alert} has ended before its fault"));
+            suspect("the lost warning", KNOWN_GRACE, &format!("the alert {alert} has ended before its fault"));
         }
         if site.is_held(server.at) || is_obstructed(site, server.at) {
             continue;

@@ -152,7 +152,7 @@ impl Operations {
             return refused("has no tenant who has used it");
         };
         let state = tenancy.return_state(&rules);
-        if state == record.life.state {
+        if state == record.life.state && !lost_hand_over::is_open(&record) {
             return refused(&format!("is in {state} already"));
         }
         if host.use_admin_network && !record.dpus.is_empty() {

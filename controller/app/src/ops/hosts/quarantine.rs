@@ -5,7 +5,7 @@ use proto::MachineId;
 use types::Timestamp;
 
 use crate::{
-    interlocks::{lost_hand_over, unknown_tenant_risk},
+    interlocks::{lost_hand_over, tenant_system, unknown_tenant_risk},
     ops::{
         caller::{Caller, Permission},
         context::{Change, Operations},
@@ -39,7 +39,8 @@ impl Operations {
         change_quarantine(tx, host, Some(Quarantine { reason }), may_be_fenced).await
     }
 
-    /// Lets a host's traffic pass again, and returns its former quarantine.
+    /// Lets a host's traffic pass again, and returns its former quarantine. This is refused while it would put a
+    /// tenant's system on the admin network.
     pub async fn clear_quarantine(&self, caller: &Caller, host: &MachineId) -> Result<Option<Quarantine>, OpError> {
         caller.require(Permission::Operate)?;
         change_quarantine(self.begin(caller).await?, host, None, false).await
@@ -62,6 +63,13 @@ async fn change_quarantine(
     if wanted.is_some() && record.dpu_positions().is_none() {
         return Err(OpError::FailedPrecondition(format!(
             "host {} has no DPUs that could block its traffic: cut it off in the site's own network",
+            host.name
+        )));
+    }
+    if wanted.is_none() && tenant_system::needs_quarantine(&record) {
+        return Err(OpError::FailedPrecondition(format!(
+            "a tenant's system may still run on {0}, and would get onto the admin network: wait for the host's restart, \
+             or run `sitectl host power {0} off` first",
             host.name
         )));
     }

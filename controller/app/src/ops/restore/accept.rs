@@ -172,10 +172,12 @@ async fn keep_tenant_off_admin_network(tx: &mut Tx, record: &HostRecord, now: Ti
     if lost_hand_over::is_shown_by_dpus(record) {
         tx.set_host_network(&host.id, host.desired_network_version, false, host.quarantine.as_ref(), now).await?;
         tx.put_finding(&host.id, &lost_hand_over::finding(record, now)).await?;
-    } else if host.quarantine.is_none() {
+        return Ok(());
+    }
+    if host.quarantine.is_none() {
         let quarantine = tenant_system::quarantine_until_restart();
         tx.set_host_network(&host.id, host.desired_network_version, true, Some(&quarantine), now).await?;
-        tx.put_finding(&host.id, &Finding::new(FindingId::TENANT_SYSTEM, true, now)).await?;
     }
+    tx.put_finding(&host.id, &Finding::new(FindingId::TENANT_SYSTEM, true, now)).await?;
     Ok(())
 }

@@ -23,7 +23,7 @@ const RACK_LEAK_HOSTS: usize = 2;
 /// Beyond those intervals, the product has two more quick passes, as it needs after a start.
 const GRACE: Duration = QUICK_PASS.saturating_mul(2);
 /// A fault that has had an alert needs no time to be found. It has to show in two rounds of the judge.
-const KNOWN_GRACE: Duration = Duration::from_secs(30);
+pub(in crate::year) const KNOWN_GRACE: Duration = Duration::from_secs(30);
 
 pub(super) fn of_host(site: &Site, at: usize) -> Vec<Defect> {
     let mut defects = Vec::new();
@@ -43,11 +43,19 @@ pub(super) fn of_host(site: &Site, at: usize) -> Vec<Defect> {
 pub(super) fn has_fault_to_find(site: &Site, at: usize) -> bool {
     site.world.hardware.with(at, |hardware| {
         let is_new = |since| readable_for(hardware, since) < QUICK_PASS;
-        let is_harmful = |part: &Part, fault: &PartFault| part.is_needed() && fault.failure != Failure::Warning;
-        let mut harmful = hardware.faults.iter().filter(|(part, fault)| is_harmful(part, fault));
+        let mut harmful = hardware.faults.iter().filter(|(part, fault)| is_harmful(**part, fault));
         hardware.leak.as_ref().is_some_and(|leak| is_new(leak.since))
             || harmful.any(|(part, fault)| of_part(&site.hosts[at], hardware, *part, fault).is_none())
     })
+}
+
+fn is_harmful(part: Part, fault: &PartFault) -> bool {
+    part.is_needed() && fault.failure != Failure::Warning
+}
+
+/// Without a reading, a sensor counts as broken unless the system's health says more (docs/sensors.md).
+fn is_broken_sensor(hardware: &HostHardware, part: Part, fault: &PartFault) -> bool {
+    fault.failure == Failure::NoReading && !hardware.rolls_up(part)
 }
 
 fn defect(kind: &'static str, text: String, grace: Duration) -> Defect {
@@ -78,11 +86,7 @@ fn of_rack(site: &Site, at: usize) -> Option<Defect> {
 }
 
 fn of_part(host: &Host, hardware: &HostHardware, part: Part, fault: &PartFault) -> Option<Defect> {
-    if !part.is_needed() || fault.failure == Failure::Warning {
-        return None;
-    }
-    // Without a reading, a sensor counts as broken unless the system's health says more (docs/sensors.md).
-    if fault.failure == Failure::NoReading && !hardware.rolls_up(part) {
+    if !is_harmful(part, fault) || is_broken_sensor(hardware, part, fault) {
         return None;
     }
     let name = part.name();
@@ -148,9 +152,10 @@ pub(in crate::year) fn lost_alert(site: &Site, at: usize) -> Option<&'static str
         if hardware.leak.as_ref().is_some_and(|leak| is_lost(&leak.alert)) {
             return Some("Leak");
         }
-        let mut harmful =
-            hardware.faults.iter().filter(|(part, fault)| part.is_needed() && fault.failure != Failure::Warning);
-        harmful.any(|(_, fault)| is_lost(&fault.alert)).then_some("CriticalPart")
+        let needs_alert = |part, fault: &PartFault| is_harmful(part, fault) && !is_broken_sensor(hardware, part, fault);
+        let has_lost_alert =
+            hardware.faults.iter().any(|(part, fault)| needs_alert(*part, fault) && is_lost(&fault.alert));
+        has_lost_alert.then_some("CriticalPart")
     })
 }
 

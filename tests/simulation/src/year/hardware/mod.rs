@@ -23,7 +23,11 @@ mod watched;
 use anyhow::Result;
 use async_trait::async_trait;
 
-pub(super) use self::{changes::happen, defects::lost_alert, readability::is_obstructed};
+pub(super) use self::{
+    changes::happen,
+    defects::{KNOWN_GRACE, lost_alert},
+    readability::is_obstructed,
+};
 use crate::{
     site::Site,
     year::{

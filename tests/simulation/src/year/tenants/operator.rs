@@ -65,9 +65,6 @@ pub(super) async fn end_quarantine(site: &mut Site, at: usize) -> Result<()> {
     let forge = site.controller.forge.clone();
     if ask(site, &what, forge.clear_managed_host_quarantine_state(Request::new(request))).await?.is_some() {
         site.world.tenants.quarantined.remove(&at);
-        if site.world.recovery.accepted_hosts.contains(&at) && site.running_system(at).is_some() {
-            site.world.recovery.opened_hosts.insert(at);
-        }
     }
     Ok(())
 }

@@ -1,7 +1,4 @@
 title: An operator's quarantine takes the place of the site's own for an accepted DPU, and can be ended before the host's restart
-shows:
-  - check: admin_network
-    says: ["on the admin network", "has ended its quarantine before its restart"]
 events:
   - recovery: {do: back_up}
   - tenants: {do: create_server, tenant: amber, name: web, host: 1}

@@ -1,7 +1,4 @@
 title: A backup from the middle of a rented host's update has the rest of that update done again, which restarts the tenant
-shows:
-  - check: harm
-    says: ["after the database has gone back to before its hand-over, and into an update of its firmware"]
 events:
   - tenants: {do: create_server, tenant: amber, name: web, host: 1}
   - wait: 180
