@@ -93,7 +93,10 @@ impl Firmware {
 
     /// Notes how far the files of a host have come.
     pub(crate) fn note_stages(&mut self, board: &Board, has_booted: bool) {
-        for file in [&board.bmc, &board.uefi] {
+        let files = [&board.bmc, &board.uefi];
+        // An approval also counts if the host has begun another restart by now.
+        let has_booted = has_booted || files.iter().all(|file| self.stages.get(*file) >= Some(&Stage::Booted));
+        for file in files {
             let known = self.stages.get(file).copied();
             if known == Some(Stage::Rentable) {
                 continue;
