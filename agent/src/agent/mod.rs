@@ -6,6 +6,7 @@ mod dpu;
 mod drift;
 mod installation;
 mod pacing;
+mod phase;
 mod proof;
 mod upgrade;
 
@@ -34,6 +35,7 @@ use dpu::{Contact, Dpu};
 use drift::DriftWatch;
 pub use installation::{Inspected, inspect_installation};
 use pacing::Pacing;
+use phase::Phase;
 
 /// Keeps one DPU at the configuration that its controller wants.
 pub struct Agent {
@@ -79,7 +81,7 @@ pub enum AgentError {
 /// The result of one pass.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Pass {
-    /// Time to wait before the next one.
+    /// The longest time to wait before the next one.
     pub next_in: Duration,
     /// No probe is in alert.
     pub healthy: bool,
@@ -206,7 +208,8 @@ impl Agent {
     /// are its reconnections. Cancel safe.
     pub async fn wait(&mut self, pass: Pass) {
         let (began, period) = (Instant::now(), self.settings.period.pass);
-        let (mut due, mut is_woken) = (pass.next_in, false);
+        let planned = self.planned_wait(pass);
+        let (mut due, mut is_woken) = (planned, false);
         loop {
             let event = tokio::select! {
                 biased;
@@ -223,7 +226,17 @@ impl Agent {
                 self.store_status(StatusFile { stream: Some(self.site.stream_status()), ..status });
             }
         }
-        self.pacing.waited(began.elapsed(), due < pass.next_in);
+        self.pacing.waited(began.elapsed(), due < planned);
+    }
+
+    /// A regular pass comes at the DPU's own moment in the period. After an alert or a `NotFound` the whole period passes,
+    /// because retries and the grace before an isolation count on that.
+    fn planned_wait(&self, pass: Pass) -> Duration {
+        let period = self.settings.period.pass;
+        if pass.next_in != period || !pass.healthy || self.site.is_about_to_isolate() {
+            return pass.next_in;
+        }
+        Phase::of(&self.settings.machine_id, period).wait(system_now())
     }
 
     /// Checks a DPU without changing anything: all probes of the daemon, its errors, and the probes that run only on
