@@ -163,10 +163,12 @@ fn reference_is_current(name: &str, head: &str, directory: &str, defaults: Strin
 
 #[test]
 fn the_reference_of_the_controllers_settings_is_current() -> Result<()> {
-    let least = controller::Config::parse(
+    let mut least = controller::Config::parse(
         "",
         "[boot]\nurl = 'http://boot'\ndirectory = ''\nexternal_dpu_install = true\n[access]\n[issuer]\ncert = ''\nkey = ''",
     )?;
+    // This default depends on the machine, so the reference has that of two cores.
+    least.notifications.per_second = 500;
     let head = "# Controller settings\n\n\
         A TOML file, such as [the example](../../controller/site-controller.example.toml). Relative paths start from its\n\
         directory, and unknown keys are refused. `site-controller --config FILE check-config` checks it.\n";
