@@ -23,6 +23,7 @@ use crate::{
 on_each_database! {
     a_change_costs_the_same_once_the_site_has_grown,
     a_large_vpc_is_changed_with_few_statements,
+    a_group_of_many_vpcs_has_each_instance_read_once,
     very_many_instances_get_their_versions_in_slices,
     new_rules_mark_only_the_hosts_that_they_touch,
 }
@@ -230,8 +231,28 @@ async fn new_rules_mark_only_the_hosts_that_they_touch(database: &Database) {
     }
 }
 
+async fn a_group_of_many_vpcs_has_each_instance_read_once(database: &Database) {
+    let counted = CountedSite::start(database).await;
+    let site = &counted.site;
+    site.add(&hosts(32)).await;
+    counted.put_group("shared", false).await;
+    let mut rows = Vec::new();
+    for (numbers, stateful_egress) in [(1..=8, true), (9..=32, false)] {
+        for n in numbers {
+            site.acknowledge_all(n).await;
+            let vpc = site.vpc(&format!("vpc-{n}"), &[&format!("10.64.{n}.0/30")]).await;
+            site.write(async |tx| tx.set_vpc_security_group(vpc.id, Some("shared")).await.unwrap()).await;
+            site.allocate(allocation(n, vec![interface(&vpc.prefixes[0])])).await.unwrap();
+        }
+        let before = site.store.load().rows();
+        counted.put_group("shared", stateful_egress).await;
+        rows.push(site.store.load().rows() - before);
+    }
+    assert!(rows[1] <= 4 * rows[0], "four times the instances take {rows:?} rows");
+}
+
 async fn very_many_instances_get_their_versions_in_slices(database: &Database) {
-    const INSTANCES: usize = 1_001;
+    const INSTANCES: usize = 201;
     let counted = CountedSite::start(database).await;
     let (site, operators, red) = (&counted.site, &counted.operators, counted.fill_blue(INSTANCES).await);
     let with_version = async |number| {
@@ -250,10 +271,15 @@ async fn very_many_instances_get_their_versions_in_slices(database: &Database) {
     let applied = (forge::SyncState::Synced, forge::InterfaceState::Applied);
     assert_eq!(once_confirmed().await, applied);
     let request = site::PeerVpcsRequest { vpc: "blue".into(), peer: "red".into(), end: false };
-    operators.peer_vpcs(Request::new(request)).await.unwrap();
+    let mut request = Request::new(request);
+    let author = store::Author { name: "an operator".into(), ..Default::default() };
+    request.extensions_mut().insert(app::ops::Caller::new(app::ops::Role::Operator, Some(author)));
+    operators.peer_vpcs(request).await.unwrap();
     assert_eq!(once_confirmed().await, (forge::SyncState::Pending, forge::InterfaceState::Pending));
+    let of_host = store::AuditFilter { host: "host-7", kind: "peer", ..Default::default() };
+    assert_eq!(site.store.read().await.unwrap().audit_events(&of_host, 10).await.unwrap().len(), 1);
     counted.marked();
-    for expected in [100; 10].into_iter().chain([1, 0]) {
+    for expected in [100, 100, 1, 0] {
         site.store.renew_next_slice(&site.dirty).await.unwrap();
         assert_eq!(counted.marked().len(), expected);
     }

@@ -1,5 +1,7 @@
 //! Stores, attaches and deletes security groups, and renews the networks of the instances that use them.
 
+use std::collections::BTreeSet;
+
 use fleet::{Instance, SecurityGroup, Used, Vpc};
 use store::{StoreError, Tx};
 use types::Timestamp;
@@ -66,9 +68,8 @@ pub async fn put_security_group(
     group.version = known.version.next(now.micros());
     tx.store_security_group(&group, known.version).await?;
     let mut instances = tx.instances_using(Used::Group(&group.name)).await?;
-    for vpc in tx.vpcs_with_group(&group.name).await? {
-        instances.extend(with_group_of(tx, &vpc).await?);
-    }
+    let vpcs = tx.vpcs_with_group(&group.name).await?;
+    instances.extend(with_group_of(tx, &vpcs).await?);
     renew_networks(tx, now, instances, "its security group was changed").await?;
     Ok(group)
 }
@@ -88,7 +89,7 @@ pub async fn attach_security_group(
         return Ok(());
     }
     tx.set_vpc_security_group(vpc.id, group).await?;
-    let instances = with_group_of(tx, vpc).await?;
+    let instances = with_group_of(tx, std::slice::from_ref(vpc)).await?;
     Ok(renew_networks(tx, now, instances, "its VPC got another security group").await?)
 }
 
@@ -120,18 +121,20 @@ pub(crate) async fn rename_security_group(
         instance.config.network_security_group_id = Some(name.to_owned());
         tx.store_instance(instance, instance.config_version, instance.desired_instance_version).await?;
     }
-    for vpc in tx.vpcs_with_group(&group.name).await? {
+    let vpcs = tx.vpcs_with_group(&group.name).await?;
+    for vpc in &vpcs {
         tx.set_vpc_security_group(vpc.id, Some(name)).await?;
-        instances.extend(with_group_of(tx, &vpc).await?);
     }
+    instances.extend(with_group_of(tx, &vpcs).await?);
     tx.remove_security_group(&group.name).await?;
     // The configuration of a DPU has the name.
     renew_networks(tx, now, instances, "its security group was renamed").await
 }
 
-/// Instances that the group of a VPC applies to.
-async fn with_group_of(tx: &mut Tx, vpc: &Vpc) -> Result<Vec<Instance>, StoreError> {
-    let mut instances = tx.instances_using(Used::Vpc(vpc.id)).await?;
-    instances.retain(|one| one.own_group().is_none() && one.interfaces.iter().any(|has| has.vpc == vpc.id));
+/// Instances that the group of one of these VPCs applies to.
+async fn with_group_of(tx: &mut Tx, vpcs: &[Vpc]) -> Result<Vec<Instance>, StoreError> {
+    let ids: BTreeSet<_> = vpcs.iter().map(|vpc| vpc.id).collect();
+    let mut instances = tx.instances_using_any(&Vec::from_iter(ids.iter().copied().map(Used::Vpc))).await?;
+    instances.retain(|one| one.own_group().is_none() && one.interfaces.iter().any(|has| ids.contains(&has.vpc)));
     Ok(instances)
 }

@@ -94,9 +94,6 @@ async fn with_peers(tx: &mut Tx, vpc: &Vpc) -> Result<Vec<Vpc>, StoreError> {
 }
 
 async fn renew(tx: &mut Tx, vpcs: &[Vpc], cause: &str, now: Timestamp) -> Result<(), StoreError> {
-    let mut instances = Vec::new();
-    for vpc in vpcs {
-        instances.extend(tx.instances_using(Used::Vpc(vpc.id)).await?);
-    }
+    let instances = tx.instances_using_any(&Vec::from_iter(vpcs.iter().map(|vpc| Used::Vpc(vpc.id)))).await?;
     renew_networks(tx, now, instances, cause).await
 }

@@ -146,8 +146,7 @@ pub async fn peer_vpcs(tx: &mut Tx, one: &Vpc, other: &Vpc, peered: bool, now: T
             hold(tx, other, one).await?;
         }
     }
-    let mut instances = tx.instances_using(Used::Vpc(one.id)).await?;
-    instances.extend(tx.instances_using(Used::Vpc(other.id)).await?);
+    let mut instances = tx.instances_using_any(&[Used::Vpc(one.id), Used::Vpc(other.id)]).await?;
     instances.retain(|instance| instance.interfaces.iter().any(|has| [one.id, other.id].contains(&has.vpc)));
     let cause = if peered { "VPCs were peered" } else { "a peering of VPCs ended" };
     Ok(renew_networks(tx, now, instances, cause).await?)

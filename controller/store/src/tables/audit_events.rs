@@ -115,7 +115,8 @@ impl Tx {
         let what = if self.what.is_empty() { author.call.clone() } else { std::mem::take(&mut self.what) };
         let mut hosts = BTreeSet::new();
         if self.touched.machines.len() <= MAX_MACHINES {
-            for machine in self.changed_machines() {
+            let later = std::mem::take(&mut self.hosts_changed_later);
+            for machine in self.changed_machines().into_iter().chain(later) {
                 hosts.extend(self.host_name(&machine).await?);
             }
         }

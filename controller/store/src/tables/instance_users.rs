@@ -1,6 +1,6 @@
 //! Finds the instances that use a VPC, a security group or an extension service, without a look at all the others.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashSet};
 
 use fleet::{Instance, InstanceId, SecurityGroup, Used, Vpc, VpcId, used_by};
 use proto::MachineId;
@@ -16,6 +16,12 @@ use crate::{
 impl Tx {
     /// The instances that use something, oldest first.
     pub async fn instances_using(&mut self, used: Used<'_>) -> Result<Vec<Instance>> {
+        self.instances_using_any(&[used]).await
+    }
+
+    /// The instances that use any of these, each once and oldest first. Each call reads all instances that the transaction
+    /// has changed, so ask once for many things.
+    pub async fn instances_using_any(&mut self, used: &[Used<'_>]) -> Result<Vec<Instance>> {
         let mut instances = match &self.inner {
             TxConnection::Own(_) => self.instances().await?,
             TxConnection::Shared(guard) => {
@@ -23,15 +29,17 @@ impl Tx {
                 let touched = self.touched.machines.iter().chain(&guard.touched_before().machines);
                 let changed = touched.filter(|(_, parts)| parts.contains(Parts::INSTANCE));
                 let changed: BTreeSet<MachineId> = changed.map(|(host, _)| host.clone()).collect();
-                let known = guard.cache().hosts_using(used);
-                let known = known.iter().filter(|record| !changed.contains(&record.host.id));
+                let known = used.iter().flat_map(|one| guard.cache().hosts_using(*one));
+                let known = known.filter(|record| !changed.contains(&record.host.id));
                 let mut instances: Vec<Instance> = known.filter_map(|record| record.instance.clone()).collect();
                 instances.extend(self.instances_on(&Vec::from_iter(changed)).await?);
                 instances
             }
         };
-        instances.retain(|instance| used_by(instance).any(|one| one == used));
+        let used: HashSet<Used<'_>> = used.iter().copied().collect();
+        instances.retain(|instance| used_by(instance).any(|one| used.contains(&one)));
         instances.sort_by_key(|instance| (instance.created_at, instance.id));
+        instances.dedup_by_key(|instance| instance.id);
         Ok(instances)
     }
 

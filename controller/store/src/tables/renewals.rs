@@ -21,10 +21,10 @@ use crate::{
     writer::{Store, Tx},
 };
 
-/// So many get their versions in the transaction of the change.
-const MAX_IMMEDIATE: usize = 1_000;
-/// More get them in batches of so many.
+/// No transaction gives more instances their versions than this, because a quarantine waits for its end.
 const BATCH_SIZE: usize = 100;
+/// A change of up to so many instances is recorded for each of their hosts. A larger one is recorded once.
+const MAX_RECORDED: usize = 1_000;
 
 const DOING: &str = "giving many instances new versions";
 
@@ -49,11 +49,14 @@ impl Tx {
             record.is_some_and(|record| settles_for_tenant(&record, now))
         };
         let (waiting, mut instances): (Vec<_>, Vec<_>) = instances.into_iter().partition(waits);
-        if instances.len() <= MAX_IMMEDIATE {
+        if instances.len() <= BATCH_SIZE {
             self.renew_instances(std::mem::take(&mut instances), cause, &author, now).await?;
             if waiting.is_empty() {
                 return Ok(());
             }
+        }
+        if instances.len() <= MAX_RECORDED {
+            self.hosts_changed_later.extend(instances.iter().map(|instance| instance.host.clone()));
         }
         let due = self.due_renewals().await?;
         let next = due.keys().last().map_or(0, |last| last + 1);

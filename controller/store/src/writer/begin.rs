@@ -80,6 +80,7 @@ impl Store {
             touched: Touched::default(),
             what: String::new(),
             tenant_notices: Default::default(),
+            hosts_changed_later: Vec::new(),
             author: None,
             reserve: Reserve::Nothing,
             cache,

@@ -135,6 +135,8 @@ pub struct Tx {
     pub(crate) what: String,
     /// What the audit log of each affected tenant says of the change.
     pub(crate) tenant_notices: BTreeMap<String, String>,
+    /// The audit log records the change for these hosts too, although later transactions change them.
+    pub(crate) hosts_changed_later: Vec<proto::MachineId>,
     /// On whose behalf it changes the site.
     pub(crate) author: Option<Box<Author>>,
     /// `None` for a reader, if the site was not needed in memory yet.

@@ -74,10 +74,9 @@ impl Operations {
     ) -> Result<(), DetailedError> {
         let Some(site) = &self.rollouts.network() else { return Ok(()) };
         let field = "rules";
-        let mut users = tx.instances_using(Used::Group(group)).await?;
-        for vpc in tx.vpcs_with_group(group).await? {
-            users.extend(tx.instances_using(Used::Vpc(vpc.id)).await?);
-        }
+        let mut used = vec![Used::Group(group)];
+        used.extend(tx.vpcs_with_group(group).await?.iter().map(|vpc| Used::Vpc(vpc.id)));
+        let mut users = tx.instances_using_any(&used).await?;
         Box::pin(self.check_public_users(tx, field, &users)).await?;
         if let Some(precount) = precount {
             let passed: Vec<_> = users.extract_if(.., |user| precount.has_passed(user)).collect();
@@ -106,10 +105,7 @@ impl Operations {
 
     /// [`Self::check_change`] for the instances in VPCs.
     pub(super) async fn check_change_of(&self, tx: &mut Tx, field: &str, vpcs: &[VpcId]) -> Result<(), DetailedError> {
-        let mut users = Vec::new();
-        for vpc in vpcs {
-            users.extend(tx.instances_using(Used::Vpc(*vpc)).await?);
-        }
+        let users = tx.instances_using_any(&Vec::from_iter(vpcs.iter().copied().map(Used::Vpc))).await?;
         self.check_change(tx, field, &users).await
     }
 }
