@@ -5,4 +5,5 @@ mod counts;
 mod downloads;
 mod image_urls;
 mod pages;
+mod reports;
 mod streams;

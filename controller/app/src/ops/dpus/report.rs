@@ -15,7 +15,8 @@
 //! 1. Refuse the report of an unknown DPU, and drop one from before its DPU's fence.
 //! 2. Note what a DPU uses that is ahead of the database.
 //! 3. Stop if the report only repeats the last one. Nearly all do, and they need no transaction.
-//! 4. Store it, together with the fence or the end of the routes that it shows.
+//! 4. Refuse it if the database is far behind, unless safety depends on it. The DPU's next pass repeats it.
+//! 5. Store it, together with the fence or the end of the routes that it shows.
 
 use std::sync::Arc;
 
@@ -47,6 +48,10 @@ use crate::{
 
 /// Characters of a DPU's error that are kept.
 const MAX_ERROR_CHARS: usize = 500;
+
+/// With so many writers in its queue, the database takes no further ordinary report. A longer queue would keep decisions
+/// waiting until they time out, and would store reports whose agents have given up.
+const MAX_QUEUED_WRITERS: usize = 500;
 
 /// A report that has to be stored, with what follows from it.
 struct News {
@@ -109,6 +114,13 @@ impl Operations {
             cache.reported(dpu.id.as_str(), now);
             self.dirty.mark_reported(&dpu.host);
             return Ok(());
+        }
+        let is_urgent = is_fenced || record.host.quarantine.is_some();
+        if !is_urgent && self.store.queued_writers() >= MAX_QUEUED_WRITERS {
+            // After `Unavailable`, the agent would connect anew, which costs far more than its report.
+            return Err(OpError::Exhausted(
+                "the controller is behind with reports: send the next one as usual".to_owned(),
+            ));
         }
         self.store_report(caller, record, dpu, News { observation, health, ahead, ended_routes }).await
     }
