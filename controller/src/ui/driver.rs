@@ -1,4 +1,4 @@
-//! The driver `ui_counts` asks the rules about hosts ahead of time, so that the first page of a large site is quick too.
+//! The driver `ui_counts` asks the rules about hosts ahead of time while somebody counts them, so that an open page stays quick.
 
 use std::time::Duration;
 

@@ -10,7 +10,10 @@
 use std::{
     collections::HashMap,
     ops::Range,
-    sync::{Arc, Mutex, MutexGuard, PoisonError, Weak},
+    sync::{
+        Arc, Mutex, MutexGuard, PoisonError, Weak,
+        atomic::{AtomicU64, Ordering},
+    },
     time::Duration,
 };
 
@@ -52,15 +55,18 @@ struct Answer {
 pub struct QuietHosts {
     queries: RuleQueries,
     answers: Mutex<HashMap<MachineId, Answer>>,
+    /// This is the time of the last count, in microseconds.
+    counted_at: AtomicU64,
 }
 
 impl QuietHosts {
     pub(super) fn new(queries: RuleQueries) -> Self {
-        Self { queries, answers: Mutex::default() }
+        Self { queries, answers: Mutex::default(), counted_at: AtomicU64::new(0) }
     }
 
     /// Returns `None` if the host may need attention at the time `now`. `record` has to be the one in `site`.
     pub fn get(&self, site: &SiteCache, record: &Arc<HostRecord>, now: Timestamp) -> Option<QuietHost> {
+        self.counted_at.store(now.micros(), Ordering::Relaxed);
         if let Some(answer) = self.answers().get(&record.host.id)
             && self.holds(answer, record, now)
         {
@@ -69,8 +75,14 @@ impl QuietHosts {
         self.ask(site, record, now)
     }
 
-    /// Renews the answers that would not hold after the time `ahead`, and forgets deleted hosts.
+    /// Renews the answers that would not hold after the time `ahead`, and forgets deleted hosts. If nobody has counted
+    /// lately, it forgets all answers instead.
     pub async fn renew(&self, site: &SiteCache, ahead: Duration) {
+        let counted_at = Timestamp::from_micros(self.counted_at.load(Ordering::Relaxed));
+        if Timestamp::now().since(counted_at) > MAX_AGE {
+            *self.answers() = HashMap::new();
+            return;
+        }
         for record in site.after("") {
             tokio::task::consume_budget().await;
             let now = Timestamp::now();

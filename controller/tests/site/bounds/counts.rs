@@ -24,6 +24,20 @@ async fn a_quiet_host_is_looked_at_again_when_it_changes_or_its_time_has_come() 
 }
 
 #[tokio::test]
+async fn the_rules_are_asked_ahead_only_while_somebody_counts() {
+    let site = ManagedSite::start(2, "Ready").await;
+    let cache = site.store.cached().await.unwrap();
+    let ops = site.app.operations();
+    // An answer refers weakly to the record that it is about.
+    let is_answered = || std::sync::Arc::weak_count(&cache.host(&host(2)).unwrap()) > 0;
+    ops.quiet_hosts().renew(&cache, Duration::ZERO).await;
+    assert!(!is_answered());
+    ops.quiet_hosts().get(&cache, &cache.host(&host(1)).unwrap(), Timestamp::now());
+    ops.quiet_hosts().renew(&cache, Duration::ZERO).await;
+    assert!(is_answered());
+}
+
+#[tokio::test]
 async fn a_tenants_count_follows_its_instances() {
     let site = ManagedSite::start(2, "Ready").await;
     site.acknowledge_all(1).await;
