@@ -77,6 +77,8 @@ fn main() -> ExitCode {
         return controller::render_samples();
     }
     controller::render_samples_apart();
+    // Huge pages would be mostly empty, and add a third to the memory of a small site. A kernel may refuse this.
+    let _ = rustix::thread::disable_transparent_huge_pages(true);
     let arguments = Arguments::parse();
     // SQLite's thread wakes the one writer through the global queue, which must not wait behind dozens of polls.
     let runtime = tokio::runtime::Builder::new_multi_thread()
