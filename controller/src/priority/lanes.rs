@@ -148,7 +148,7 @@ mod tests {
         release
     }
 
-    #[tokio::test]
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
     async fn a_tenants_queue_holds_nobody_else_up_and_is_refused_once_its_time_is_used() {
         let lanes = lanes();
         let busy = occupy(lanes.share(&tenant("acme"))).await;
@@ -168,7 +168,7 @@ mod tests {
         lanes.share(&tenant("globex")).check_budget().unwrap();
     }
 
-    #[tokio::test]
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
     async fn a_call_that_waits_holds_no_seat_and_needs_none_to_go_on() {
         let share = lanes().share(&tenant("acme"));
         let (begin, begun) = oneshot::channel();
@@ -185,7 +185,7 @@ mod tests {
         assert_eq!(waiting.await.unwrap().unwrap(), 7);
     }
 
-    #[tokio::test]
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
     async fn work_around_a_call_is_charged_to_its_tenant() {
         let lanes = lanes();
         let request = async {

@@ -5,6 +5,9 @@
 //! it stands in the lane's queue only once, and tenants take turns.
 
 use std::{
+    future::{pending, poll_fn},
+    panic::resume_unwind,
+    pin::pin,
     sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, atomic::AtomicU64},
     time::{Duration, Instant},
 };
@@ -14,17 +17,16 @@ use prometheus_client::metrics::{counter::Counter, histogram::Histogram};
 use tokio::{
     sync::{OwnedSemaphorePermit, Semaphore},
     task::{JoinError, JoinSet, spawn_blocking},
+    time::sleep,
 };
 use tonic::Status;
 
-use super::{
-    apart::{Owner, Progress, Work, joined},
-    budget::Budget,
-    meter::Meter,
-    retry::retry_after,
-};
+use super::{apart::apart, budget::Budget, meter::Meter, retry::retry_after};
 
-/// The threads of a lane for calls that go on after a wait.
+/// A call keeps its seat during shorter waits, such as those for the statements of a transaction.
+const LONG_WAIT: Duration = Duration::from_millis(5);
+
+/// So many responses of a lane can compute their next parts at once.
 const RESUMING_THREADS: usize = 32;
 
 /// The threads of one class of callers. tokio's semaphores serve in the order of arrival.
@@ -101,40 +103,34 @@ impl Share {
         in_task(Box::pin(async move { self.run(self.resuming_thread().await, part).await })).await
     }
 
-    async fn run<T: Send + 'static>(&self, mut seat: Seat, future: BoxFuture<'static, T>) -> T {
-        let owner = Owner::default();
-        let mut work = Work::new(future, &owner);
-        loop {
-            let stint = self.on_thread(seat, move || {
-                let stint = work.stint();
-                (stint.progress, stint.busy)
-            });
-            match joined(stint.await).await {
-                Progress::Done(output) => return output,
-                Progress::Waits(waiting) => work = waiting.woken().await,
+    /// Polls a future apart from other tasks, and gives the seat up at its first long wait.
+    async fn run<T>(&self, seat: Seat, mut future: BoxFuture<'static, T>) -> T {
+        let mut seat = Some(seat);
+        let mut long_wait = pin!(sleep(LONG_WAIT));
+        poll_fn(|context| {
+            if long_wait.is_elapsed() {
+                seat = None;
             }
-            seat = self.resuming_thread().await;
-        }
+            let polled = apart(|| self.charged(|| future.as_mut().poll(context)));
+            if polled.is_pending() && seat.is_some() {
+                long_wait.set(sleep(LONG_WAIT));
+                if long_wait.as_mut().poll(context).is_ready() {
+                    seat = None;
+                }
+            }
+            polled
+        })
+        .await
     }
 
-    /// Runs `work`, which also returns how long it was busy. The thread holds the seat and charges the account, so a client
-    /// that hangs up saves nothing.
-    async fn on_thread<T: Send + 'static>(
-        &self,
-        seat: Seat,
-        work: impl FnOnce() -> (T, Duration) + Send + 'static,
-    ) -> Result<T, JoinError> {
-        let account = self.account.clone();
-        let thread = spawn_blocking(move || {
-            let _seat = seat;
-            let metered = account.map(|account| (account, Meter::start()));
-            let (output, busy) = work();
-            if let Some((account, meter)) = metered {
-                account.charge(meter.cpu_time(busy));
-            }
-            output
-        });
-        thread.await
+    /// Does work on this thread, and charges the tenant for it.
+    fn charged<T>(&self, work: impl FnOnce() -> T) -> T {
+        let Some(account) = &self.account else { return work() };
+        let meter = Meter::start();
+        let began = Instant::now();
+        let output = work();
+        account.charge(meter.cpu_time(began.elapsed()));
+        output
     }
 
     async fn seat(&self) -> Seat {
@@ -167,8 +163,10 @@ async fn in_task<T: Send + 'static>(work: BoxFuture<'static, T>) -> T {
     let mut task = JoinSet::new();
     task.spawn(work);
     match task.join_next().await {
-        Some(result) => joined(result).await,
-        None => std::future::pending().await,
+        Some(Ok(output)) => output,
+        Some(Err(error)) if error.is_panic() => resume_unwind(error.into_panic()),
+        // The runtime is shutting down, and drops this task too.
+        Some(Err(_)) | None => pending().await,
     }
 }
 
@@ -206,11 +204,15 @@ impl CurrentShare {
         work: impl FnOnce() -> T + Send + 'static,
     ) -> Result<T, JoinError> {
         let Some(share) = self.0.get().cloned() else { return spawn_blocking(work).await };
-        let timed = move || {
-            let began = Instant::now();
-            let output = work();
-            (output, began.elapsed())
-        };
-        in_task(Box::pin(async move { share.on_thread(share.seat().await, timed).await })).await
+        in_task(Box::pin(async move {
+            let seat = share.seat().await;
+            // The thread holds the seat, so a client that hangs up saves nothing.
+            let thread = spawn_blocking(move || {
+                let _seat = seat;
+                share.charged(work)
+            });
+            thread.await
+        }))
+        .await
     }
 }
