@@ -142,7 +142,8 @@ pub(crate) fn check(
     if let Some(cause) = unknown_tenant_risk(record, circumstances.undeclared_since) {
         return held(cause);
     }
-    if lost_hand_over::is_open(record) {
+    // A lockdown disturbs no tenant, and the host must not go back to one without it.
+    if lost_hand_over::is_open(record) && intent.name != Intent::LOCKDOWN {
         return held(Cause::LostHandOver);
     }
     let has_pass = OperatorPass::covers(record, intent, circumstances.now);

@@ -175,8 +175,8 @@ impl Hold {
                  database is right about it"
             ),
             Cause::LostHandOver if Tenancy::may_exist(record) => format!(
-                "the backup is from before its hand-over after an update or a reinstallation, so its tenant may have it \
-                 back already. If so, run `sitectl interlock return {host}`. Otherwise {pass} lets that work go on, which \
+                "the backup is from before its hand-over after an update or a reinstallation, which may have finished \
+                 since. If so, run `sitectl interlock return {host}`. Otherwise {pass} lets the rules go on, which \
                  restarts it"
             ),
             Cause::LostHandOver => format!(

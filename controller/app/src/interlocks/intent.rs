@@ -43,6 +43,8 @@ pub(crate) struct Intent {
 impl Intent {
     /// The name of a move that gives a host to its tenant.
     pub(super) const HAND_OVER: &'static str = "hand-over";
+    /// The name of the action that locks a host.
+    pub(super) const LOCKDOWN: &'static str = "redfish.enable_lockdown";
 
     /// Describes an action in one step of a decision.
     pub(crate) fn action(
@@ -115,7 +117,7 @@ impl Intent {
 
     /// Describes the lockdown that the controller restores by itself after an action has opened it.
     pub(crate) fn relock(record: &HostRecord) -> Self {
-        Self { bmcs: vec![record.host.id.clone()], ..Self::new("redfish.enable_lockdown", Deed::Harmless) }
+        Self { bmcs: vec![record.host.id.clone()], ..Self::new(Self::LOCKDOWN, Deed::Harmless) }
     }
 
     fn new(name: &'static str, deed: Deed) -> Self {

@@ -10,7 +10,7 @@
 //!
 //! 1. The host gets a finding: from `sitectl resume` if the backup has it on its tenant's network, and from
 //!    `sitectl dpu accept` or a quarantine if only its DPUs do. It stays on that network.
-//! 2. While it has the finding, nothing that changes a machine is done, and the host is shown as held.
+//! 2. While it has the finding, the host is shown as held, and nothing but its lockdown changes a machine.
 //! 3. `sitectl interlock return` says that the tenant has the host, and a release of the instance assumes so.
 //!    `sitectl interlock pass` has the rules go on from where the backup was.
 

@@ -186,6 +186,27 @@ async fn a_restore_repeats_no_reinstallation_and_no_hand_over_unasked() {
 }
 
 #[tokio::test]
+async fn a_restore_into_an_update_locks_the_host_and_restarts_no_tenant() {
+    const LOCKS: &str = "Assigned/HostPlatformConfiguration/LockHost";
+    let site = ManagedSite::start(1, "Ready").await;
+    super::rent(&site, 1).await;
+    site.request("host_reprovision", &[("approved", "true")]).await.unwrap();
+    settle(&site, 1).await;
+    site.put_in_state(&host(1), LOCKS).await;
+    let restarts = site.bmc(1).resets().len();
+    let site = restored_and_forced(site).await;
+    site.acknowledge_all(1).await;
+    settle(&site, 1).await;
+    assert_ne!(site.state(1).await, LOCKS);
+    assert!(hold(&site, 1).await.is_some_and(|hold| hold.starts_with("database: ")));
+
+    let operator = app::ops::Caller::new(app::ops::Role::Operator, None);
+    site.app.operations().return_host(&operator, "host-1").await.unwrap();
+    settle(&site, 1).await;
+    assert_eq!((site.state(1).await.as_str(), site.bmc(1).resets().len()), ("Assigned/Ready", restarts));
+}
+
+#[tokio::test]
 async fn a_former_tenant_does_not_get_the_system_of_the_next() {
     let site = ManagedSite::start(1, "Ready").await;
     let former = super::rent(&site, 1).await.remove(0);

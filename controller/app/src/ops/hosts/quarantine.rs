@@ -68,8 +68,8 @@ async fn change_quarantine(
     }
     if wanted.is_none() && tenant_system::needs_quarantine(&record) {
         return Err(OpError::FailedPrecondition(format!(
-            "a tenant's system may still run on {0}, and would get onto the admin network: wait for the host's restart, \
-             or run `sitectl host power {0} off` first",
+            "a tenant's system may still run on {0}, and would get onto the admin network: run \
+             `sitectl host power {0} off` first",
             host.name
         )));
     }
