@@ -195,7 +195,9 @@ async fn a_restored_site_waits_until_its_dpus_confirm_it() {
     assert_eq!(state(&daemon, "host-1").await, "Ready", "the rules would have it cleaned by now");
     let (code, said) = resume().await;
     assert!(code == 0 && said.starts_with("the site is resumed: 6 of 6 DPUs"), "{said}");
-    must(dir.path(), &format!("dpu quarantine host-1 --clear --controller {}", daemon.url())).await;
+    let clear = format!("dpu quarantine host-1 --clear --controller {}", daemon.url());
+    let (code, said) = sitectl(dir.path(), &clear, &[]).await;
+    assert!(code == 1 && said.contains("would get onto the admin network"), "{said}");
     eventually("the lost tenant's data to be erased", async || state(&daemon, "host-1").await.contains("Cleanup"))
         .await;
     rent(&daemon, 2, &blue).await.unwrap();
