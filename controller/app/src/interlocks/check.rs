@@ -124,6 +124,16 @@ impl Refusal {
     }
 }
 
+/// Returns the hold on a host whose hand-over a restore has lost. Its rules may wait for something that the hold keeps
+/// from happening, such as a change of its partitions, and would then never come to an action that is refused.
+pub(crate) fn hand_over_hold(record: &HostRecord, undeclared_since: Option<Timestamp>) -> Option<Hold> {
+    if !lost_hand_over::is_open(record) {
+        return None;
+    }
+    let cause = unknown_tenant_risk(record, undeclared_since).unwrap_or(Cause::LostHandOver);
+    Some(Hold { action: Intent::HAND_OVER, cause })
+}
+
 /// Decides whether the rules may do this to the host now.
 pub(crate) fn check(
     record: &HostRecord,

@@ -16,9 +16,8 @@ use std::fmt;
 use fleet::{HostRecord, Outcome};
 use proto::site;
 use rules::Harm;
-use types::Timestamp;
 
-use super::{Intent, lost_hand_over, tenancy::Tenancy, unknown_tenant_risk, unreadable::Unreadable};
+use super::{tenancy::Tenancy, unreadable::Unreadable};
 
 /// One of the questions that are asked before a machine is changed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -102,16 +101,6 @@ impl Hold {
     pub(crate) fn for_unreadable_finding(record: &HostRecord) -> Option<Self> {
         let unreadable = Unreadable::first(record)?;
         Some(Self { action: Self::DECISIONS, cause: Cause::Unreadable(unreadable.describe()) })
-    }
-
-    /// Returns the hold on a host whose hand-over a restore has lost. Its rules may wait for something that the hold keeps
-    /// from happening, such as a change of its partitions, and would then never come to an action that is refused.
-    pub(crate) fn for_lost_hand_over(record: &HostRecord, undeclared_since: Option<Timestamp>) -> Option<Self> {
-        if !lost_hand_over::is_open(record) {
-            return None;
-        }
-        let cause = unknown_tenant_risk(record, undeclared_since).unwrap_or(Cause::LostHandOver);
-        Some(Self { action: Intent::HAND_OVER, cause })
     }
 
     /// Returns the interlock that the cause belongs to.

@@ -39,7 +39,7 @@ pub(crate) mod tenant_system;
 mod unknown_tenant;
 mod unreadable;
 
-pub(crate) use check::{Circumstances, Permitted, Refusal, check, tenant_hold};
+pub(crate) use check::{Circumstances, Permitted, Refusal, check, hand_over_hold, tenant_hold};
 pub(crate) use hold::{Cause, Hold};
 pub use hold::{Held, Interlock};
 pub(crate) use intent::Intent;

@@ -30,7 +30,7 @@ use super::{
 };
 use crate::{
     facts,
-    interlocks::{Circumstances, Hold, Intent, Interlock, Refusal},
+    interlocks::{Circumstances, Hold, Intent, Interlock, Refusal, hand_over_hold},
     periodic_work::PeriodicWork,
     rule_packs::{self, RuleQueries},
 };
@@ -125,7 +125,7 @@ impl Worker {
         let (image_retry, image_hold) = upkeep::order_image_work(context, record, rules, &snapshot).await?;
         let hold = image_hold
             .or_else(|| interlocking::boot_hold(record, rules, &snapshot, &self.circumstances(rules, &snapshot)))
-            .or_else(|| Hold::for_lost_hand_over(record, context.store.undeclared_since()));
+            .or_else(|| hand_over_hold(record, context.store.undeclared_since()));
         let until_overdue = facts::until_overdue(&snapshot, rules);
         self.update_gauges(record, rules, &snapshot);
 
