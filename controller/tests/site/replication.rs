@@ -156,6 +156,13 @@ async fn is_told_quarantine(url: &str) -> Result<bool, Code> {
     }
 }
 
+/// Waits until a second controller tries to take the lock. Its session lasts only milliseconds, so the server looks for it.
+const AWAIT_SECOND_CONTROLLER: &str = "DO $$ BEGIN
+    WHILE (SELECT COUNT(*) FROM pg_stat_activity WHERE application_name ~ ' [0-9a-f]{8}$') < 2 LOOP
+        PERFORM pg_sleep(0.001), pg_stat_clear_snapshot();
+    END LOOP;
+END $$";
+
 /// Makes a planned switchover, and moves the name only when the controllers have met the former primary as a replica.
 async fn switch_over(has_standby: bool) {
     testbed::real::require(&[testbed::real::Part::Postgres]);
@@ -171,7 +178,8 @@ async fn switch_over(has_standby: bool) {
         let listen = testbed::reserved_address().unwrap();
         let config = Config { listen, new_site: false, ..config_on(&dir.join("b"), &database, dir, "standby = true") };
         standby = Some(tokio::spawn(controller::serve(config, std::future::pending())));
-        eventually("the standby to listen", async || TcpStream::connect(listen).await.is_ok()).await;
+        // A first start fails if the database goes away before the standby has begun to wait for the lock.
+        tokio::task::block_in_place(|| primary.sql("postgres", AWAIT_SECOND_CONTROLLER));
         urls.push(format!("http://{listen}"));
     }
 
