@@ -183,7 +183,13 @@ pub(super) fn failed(doing: &'static str) -> impl Fn(sqlx::Error) -> StoreError 
             error,
             sqlx::Error::Io(_) | sqlx::Error::PoolTimedOut | sqlx::Error::PoolClosed | sqlx::Error::WorkerCrashed
         );
-        if locked || away { StoreError::Unavailable { doing, fault } } else { StoreError::Failed { doing, fault } }
+        // A proxy whose server is down accepts a connection and closes it. sqlx reads that end as the answer 0.
+        let is_closed = matches!(&error, sqlx::Error::Protocol(text) if text.ends_with("SSLRequest: 0x00"));
+        if locked || away || is_closed {
+            StoreError::Unavailable { doing, fault }
+        } else {
+            StoreError::Failed { doing, fault }
+        }
     }
 }
 
