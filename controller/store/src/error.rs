@@ -184,7 +184,7 @@ pub(super) fn failed(doing: &'static str) -> impl Fn(sqlx::Error) -> StoreError 
             sqlx::Error::Io(_) | sqlx::Error::PoolTimedOut | sqlx::Error::PoolClosed | sqlx::Error::WorkerCrashed
         );
         // A proxy whose server is down accepts a connection and closes it. sqlx reads that end as the answer 0.
-        let is_closed = matches!(&error, sqlx::Error::Protocol(text) if text.ends_with("SSLRequest: 0x00"));
+        let is_closed = matches!(&error, sqlx::Error::Protocol(text) if text.contains("SSLRequest: 0x00"));
         if locked || away || is_closed {
             StoreError::Unavailable { doing, fault }
         } else {
