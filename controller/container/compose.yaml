@@ -1,5 +1,5 @@
 # A controller with PostgreSQL. The directory `site` beside this file has what /etc/site-controller would, and `.env` has
-# POSTGRES_PASSWORD, of letters and digits. See docs/containers.md.
+# POSTGRES_PASSWORD, of letters and digits. See docs/install.md.
 name: site-controller
 
 services:

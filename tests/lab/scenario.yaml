@@ -12,7 +12,7 @@ network:
   fnn: {routing_profile: {leak_tenant_host_routes_to_underlay: true}}
 
 groups:
-  # The example of docs/security-groups.md, and the same egress for IPv6.
+  # The example of docs/networks.md, and the same egress for IPv6.
   open:
     stateful_egress: true
     rules:

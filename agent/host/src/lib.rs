@@ -1,4 +1,4 @@
-//! The work of `host-agent`, the program of the discovery image. See `docs/discovery-image.md` and `docs/wipes.md`.
+//! The work of `host-agent`, the program of the discovery image. See `docs/boot.md` and `docs/wipes.md`.
 //!
 //! On the admin network it works for the controller (`discovery`): attestation, inventory, wipe and validation. On a tenant's network
 //! it works through the DPU's metadata service (`installer`). It does nothing without the kernel arguments of the boot

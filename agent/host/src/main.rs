@@ -1,4 +1,4 @@
-//! `host-agent`, the program of the discovery image. See `docs/discovery-image.md`.
+//! `host-agent`, the program of the discovery image. See `docs/boot.md`.
 
 use std::process::ExitCode;
 

@@ -21,7 +21,7 @@ const LEASES_PER_PAGE: usize = 1_000;
 const MAX_ANSWER_BYTES: u64 = 16 << 20;
 
 const SOCKET_ACCESS: &str = "the controller has to be in Kea's group, and that group has to be able to write to the \
-    socket: see docs/management-dhcp.md";
+    socket: see docs/boot.md";
 
 /// Result codes of commands.
 const SUCCESS: u8 = 0;

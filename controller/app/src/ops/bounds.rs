@@ -1,4 +1,4 @@
-//! Bounds what one tenant can store. `docs/tenants.md` states the figures.
+//! Bounds what one tenant can store. `docs/reference/limits.md` states the figures.
 //!
 //! # Invariant
 //!

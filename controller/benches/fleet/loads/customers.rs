@@ -24,7 +24,7 @@ const BUSY_INTERVAL: Duration = Duration::from_millis(20);
 const MAX_CALLS: usize = 64;
 const QUIET_INTERVAL: Duration = Duration::from_millis(50);
 
-/// These sizes are at the bounds in docs/tenants.md, or just below them.
+/// These sizes are at the bounds in docs/reference/limits.md, or just below them.
 const KEYS: usize = 128;
 const KEY_BYTES: usize = 16_000;
 const GROUPS: usize = 20;

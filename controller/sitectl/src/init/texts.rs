@@ -87,7 +87,7 @@ pub(super) fn site_file(Answers { address, host, asn, admin, loopback, tenants, 
   vni_pool: {{first: 10000, last: 19999}}
   vlan_pool: {{first: 100, last: 3999}}
   route_servers: {route_servers}
-  # These reach the DPUs by `sitectl rollout apply --site-file`; see docs/site-servers.md.
+  # These reach the DPUs by `sitectl rollout apply --site-file`; see docs/rollouts.md.
   # The word `controller_address` stands for this address below, and in the controller's `boot.url`.
   controller_address: {address}
   controllers: [\"https://{host}:1079\"]

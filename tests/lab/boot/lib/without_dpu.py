@@ -1,4 +1,4 @@
-"""As in docs/one-server.md: a machine without a DPU, on a flat network that the controller's Kea serves."""
+"""As in docs/one-host.md: a machine without a DPU, on a flat network that the controller's Kea serves."""
 
 import json
 import os

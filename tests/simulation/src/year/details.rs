@@ -16,7 +16,7 @@ use crate::{
     world::tenants::{DPU_FAULT, Server},
 };
 
-/// The end of a part's fault shows with the next full pass and the quiet time, which are 13 minutes (docs/sensors.md).
+/// The end of a part's fault shows with the next full pass and the quiet time, which are 13 minutes (docs/health.md).
 const STALE_GRACE: Duration = Duration::from_secs(20 * 60);
 /// Within this time, the operator has followed each runbook several times, and a failed update has had its second try.
 const RECOVERY_GRACE: Duration = Duration::from_secs(90 * 60);

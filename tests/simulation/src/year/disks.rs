@@ -33,7 +33,7 @@ impl Topic for Disks {
         TROUBLES
     }
 
-    /// Follows "A cleaning has failed" in docs/hardware.md. The drive that takes a hidden one's place has its serial.
+    /// Follows "A cleaning has failed" in docs/wipes.md. The drive that takes a hidden one's place has its serial.
     async fn follow_runbook(&self, site: &mut Site, _shown: &Shown, at: usize, alert: &str) -> Result<bool> {
         if alert != "needs_operator" {
             return Ok(false);

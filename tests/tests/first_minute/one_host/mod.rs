@@ -1,4 +1,4 @@
-//! Runs the commands of `docs/one-server.md` to the page's end, with a simulated BMC and host.
+//! Runs the commands of `docs/one-host.md` to the page's end, with a simulated BMC and host.
 
 mod host;
 mod network;
@@ -22,7 +22,7 @@ const BMC_MAC: &str = "02:00:5e:00:01:41";
 
 /// Returns the lines of the page's shell blocks.
 fn commands() -> Result<Vec<String>> {
-    let page = fs::read_to_string(workspace().join("docs/one-server.md"))?.replace("\\\n", "");
+    let page = fs::read_to_string(workspace().join("docs/one-host.md"))?.replace("\\\n", "");
     let blocks = page.split("```sh\n").skip(1).filter_map(|rest| rest.split("```").next());
     Ok(blocks.flat_map(str::lines).map(str::trim).filter(|line| !line.is_empty()).map(str::to_owned).collect())
 }

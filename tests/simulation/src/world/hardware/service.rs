@@ -9,7 +9,7 @@ use super::tree::Branch;
 
 pub(crate) const NOT_FOUND: u16 = 404;
 pub(crate) const SERVER_ERROR: u16 = 500;
-/// This is the time for a request that docs/sensors.md reckons with.
+/// This is the time for a request that docs/health.md reckons with.
 const USUAL_LATENCY: Duration = Duration::from_millis(200);
 /// With more than this, a dozen requests do not fit into a minute.
 const BEARABLE_LATENCY: Duration = Duration::from_secs(5);

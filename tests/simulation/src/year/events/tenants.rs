@@ -189,7 +189,7 @@ pub(crate) enum TenantEvent {
     },
 }
 
-/// A rule of a security group, in the words of docs/security-groups.md.
+/// A rule of a security group, in the words of docs/networks.md.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct GroupRule {

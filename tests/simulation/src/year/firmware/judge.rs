@@ -88,7 +88,7 @@ fn judge_order(site: &Site, at: usize, upload: &Upload) {
     site.violation(Check::Downgrade, name, text);
 }
 
-/// The first host of a model goes alone (docs/automatic-updates.md).
+/// The first host of a model goes alone (docs/firmware.md).
 fn judge_trial(site: &mut Site, at: usize, file: &File) {
     let firmware = &mut site.world.firmware;
     if firmware.requested.contains(&at) || firmware.stages.get(file) == Some(&Stage::Rentable) {

@@ -34,7 +34,7 @@ pub(super) async fn follow(site: &mut Site, shown: &Shown, at: usize, alert: &st
     Ok(true)
 }
 
-/// Follows "A failure stops its version" in docs/automatic-updates.md.
+/// Follows "A failure stops its version" in docs/firmware.md.
 async fn repeat_failed_update(site: &mut Site, at: usize) -> Result<()> {
     let maker = Maker::of(at);
     if correct_catalogue(site, maker)? {

@@ -15,7 +15,7 @@ use crate::{
     year::topic::Defect,
 };
 
-/// These three intervals, and the number of leaks that withhold a rack, are those of docs/sensors.md.
+/// These three intervals, and the number of leaks that withhold a rack, are those of docs/health.md.
 const QUICK_PASS: Duration = Duration::from_secs(60);
 const FULL_PASS_DURING_FAULT: Duration = Duration::from_secs(10 * 60);
 const FULL_PASS: Duration = Duration::from_secs(60 * 60);
@@ -53,7 +53,7 @@ fn is_harmful(part: Part, fault: &PartFault) -> bool {
     part.is_needed() && fault.failure != Failure::Warning
 }
 
-/// Without a reading, a sensor counts as broken unless the system's health says more (docs/sensors.md).
+/// Without a reading, a sensor counts as broken unless the system's health says more (docs/health.md).
 fn is_broken_sensor(hardware: &HostHardware, part: Part, fault: &PartFault) -> bool {
     fault.failure == Failure::NoReading && !hardware.rolls_up(part)
 }

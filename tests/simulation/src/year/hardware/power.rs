@@ -1,4 +1,4 @@
-//! An operator switches a host's power, and the judge looks whether that happens (docs/power-cycle.md).
+//! An operator switches a host's power, and the judge looks whether that happens (docs/service.md).
 
 use std::time::Duration;
 

@@ -29,7 +29,7 @@ use crate::{
 
 /// A request whose `same` is this label gets the only host that has it.
 const STEERING_LABEL: &str = "chosen";
-/// The shipped rules withhold so many hosts for one tenant (docs/servers.md).
+/// The shipped rules withhold so many hosts for one tenant (docs/instances.md).
 const MAX_WITHHELD: usize = 2;
 const CLEAN_UP_PERIOD: Duration = Duration::from_secs(15 * 60);
 
