@@ -92,7 +92,7 @@ async fn a_restart_counts_from_the_answer_of_its_bmc() {
     slow.set_faults(|faults| faults.holds_changes = Some("ComputerSystem.Reset".into()));
     site.put_in_state(&host(1), "DpuDiscoveringState/RebootAllDPUS").await;
     let running = site.reconcile(settings());
-    eventually("the second DPU's turn", async || quick.boots() == 1 && slow.requests() > 0).await;
+    eventually("the second DPU's turn", async || quick.boots() == 1 && slow.held() > 0).await;
     let boot = Timestamp::now();
     slow.set_faults(|faults| faults.holds_changes = None);
     site.until_state(1, "DPUInit/Init").await;
