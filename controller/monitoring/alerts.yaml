@@ -130,7 +130,7 @@ groups:
     labels: {severity: warning}
     annotations:
       runbook_url: file:///usr/share/doc/site-controller/docs/alerts.md#claimfindings
-      summary: "{{ $value }} addresses or numbers have two holders, or are the site's and open to tenants"
+      summary: "{{ $value }} addresses or numbers have two owners, or are the site's and open to tenants"
       description: "`sitectl claim check` names each with its remedy."
   - alert: HostsInCircles
     expr: site_controller_hosts_in_circles > 0

@@ -158,7 +158,7 @@ pub(crate) async fn run_backup(
     format.answer(&backup, |Backup { copied: Copied { hosts, logins, .. }, also_keep }| {
         let what = match (args.external, logins) {
             (true, true) => "the passwords of BMCs: keep it secret".to_owned(),
-            (true, false) => "nothing: there are no logins".to_owned(),
+            (true, false) => "nothing: there are no credentials".to_owned(),
             (false, true) => {
                 format!("the database with {hosts} hosts, and the passwords of their BMCs: keep it secret")
             }

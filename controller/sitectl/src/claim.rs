@@ -30,7 +30,7 @@ pub(crate) async fn run(command: ClaimCommand, mut controller: Controller, forma
             let row = |claim: &Claim| [claim.kind.clone(), claim.resource.clone(), claim.holder.clone()];
             let head = ["KIND", "RESOURCE", "HOLDER"];
             let names = answer.claims.iter().map(|claim| claim.resource.clone()).collect();
-            format.list(&answer, Listing::new(head, answer.claims.iter().map(row).collect(), "no holder").named(names))
+            format.list(&answer, Listing::new(head, answer.claims.iter().map(row).collect(), "no owner").named(names))
         }
         ClaimCommand::Check => {
             let answer = controller.site.check_claims(CheckClaimsRequest {}).await.map_err(failure)?.into_inner();
@@ -42,7 +42,7 @@ pub(crate) async fn run(command: ClaimCommand, mut controller: Controller, forma
 
 fn describe(found: &ClaimFindings) -> String {
     if found.total == 0 {
-        return "nothing has two holders, and the settings close every known address of the site's machines".to_owned();
+        return "nothing has two owners, and the settings close every known address of the site's machines".to_owned();
     }
     let mut lines = Vec::new();
     for finding in &found.findings {

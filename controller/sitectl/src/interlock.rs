@@ -87,7 +87,7 @@ pub(crate) async fn run(
             let held = controller.site.pass_interlock(request).await.map_err(failure)?.into_inner();
             format.answer(&held, |held| {
                 if held.action == proto::ALL_DECISIONS {
-                    format!("the finding is set aside, and open requests go on for {}", whose(held))
+                    format!("the record is set aside, and open requests go on for {}", whose(held))
                 } else {
                     format!("{} may happen to {}", held.action, whose(held))
                 }
@@ -112,8 +112,8 @@ pub(crate) async fn run(
         }
         InterlockCommand::NewSite { yes } => {
             if asks(yes) {
-                let warning = "If this site has lost its database, hosts whose DPUs are silent are then erased under \
-                               their tenants";
+                let warning = "If this site has lost its database, hosts whose DPUs are not reporting are then erased \
+                               under their tenants";
                 terminal::confirm(warning, "new")?;
             }
             let request = DeclareNewSiteRequest {};

@@ -69,7 +69,7 @@ async fn bundle(
         }
         Err(error) => {
             if let Some(times) = state.failures.now() {
-                warn!(%client, %error, times, "a DPU's bundle is not served");
+                warn!(%client, %error, times, "a DPU's BFB image is not served");
             }
             match error {
                 OpError::NotFound(_) => StatusCode::NOT_FOUND,

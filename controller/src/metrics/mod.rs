@@ -134,7 +134,7 @@ async fn open_site(registry: &mut Registry, sources: &Sources) -> Result<()> {
         pools(registry, &capacities, &stats);
     }
     if let Some(findings) = rollouts.claim_findings() {
-        let help = "Addresses and numbers with two holders, and networks of the site's machines that tenants can reach";
+        let help = "Addresses and numbers with two owners, and networks of the site's machines that tenants can reach";
         registry.register("claim_findings", help, gauge(findings.total.into()));
     }
     let due = store.cached().await?.networks().due_renewals();
@@ -209,7 +209,7 @@ fn site(registry: &mut Registry, stats: SiteStats, updating: u64) {
         ("dpus", "DPUs that the site knows", stats.dpus),
         ("dpus_up", "DPUs that reported within the rules' timeout `dpu_up_threshold`", stats.dpus_heard),
         ("dpus_alerting", "DPUs with at least one alert", stats.dpus_alerting),
-        ("dpus_held", "DPUs held at a version that the site never assigned", stats.dpus_held),
+        ("dpus_held", "DPUs fenced at a version that the site never assigned", stats.dpus_held),
         ("instances", "Instances", stats.instances),
     ] {
         registry.register(name, help, gauge(value));
@@ -262,7 +262,7 @@ fn pools(registry: &mut Registry, capacities: &BTreeMap<PoolId, u64>, stats: &Si
     }
     registry.register("pool_capacity", "Addresses or numbers that a pool has", capacity);
     registry.register("pool_held", "Those that are assigned", held);
-    registry.register("pool_forgotten", "Those among them whose owner the site has forgotten", forgotten);
+    registry.register("pool_forgotten", "Those among them whose owner was deleted by force", forgotten);
 }
 
 fn database(registry: &mut Registry, store: &Store) {
@@ -280,7 +280,7 @@ fn database(registry: &mut Registry, store: &Store) {
         "Commits of changes, each for one or more callers",
         ConstCounter::new(load.commits()),
     );
-    let help = "Hosts and other records that differed in memory from the database, and were read again";
+    let help = "Hosts and other records that differed in the cache from the database, and were read again";
     registry.register("memory_differences", help, ConstCounter::new(load.differences()));
     let failures = ConstCounter::new(writing.failures());
     registry.register("database_write_failures", "Failed writes to the database", failures);

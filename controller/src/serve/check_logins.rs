@@ -15,7 +15,7 @@ pub(super) fn check(config: &Config, generation: Option<u64>) -> Vec<Checked> {
     let mut found = vec![match check_login_file(file.as_deref(), generation.unwrap_or(0)) {
         Ok(_) if file.is_none() => Checked::Skipped("there is none"),
         Ok(Some(_)) => Checked::Fine(shown.display().to_string()),
-        Ok(None) => Checked::Fine(format!("{} has no logins yet", shown.display())),
+        Ok(None) => Checked::Fine(format!("{} has no credentials yet", shown.display())),
         Err(fault) if config.accept_lost_logins && check_login_file(file.as_deref(), 0).is_ok() => {
             Checked::Warning(fault)
         }

@@ -143,7 +143,7 @@ async fn a_wrong_password_is_tried_once_even_after_a_restart(database: &Database
     let (host, dpu) = (host_bmc("dell", 1, &[1]).await, dpu_bmc(1).await);
     site.list(&[row(1, host.url(), &marked_password("wrong"))]).await;
     for _ in 0..3 {
-        assert_expected(&site.discover(&[&dpu]).await, "sn1", "it has refused the login");
+        assert_expected(&site.discover(&[&dpu]).await, "sn1", "it has refused the credentials");
         site.explorer.discover_listed().await.unwrap();
         site = Delivery::of(site.site);
     }

@@ -111,7 +111,7 @@ pub enum ActionError {
     )]
     NoFirmware,
     /// The configuration has no bundle for DPUs.
-    #[error("the controller has no bundle to install: its configuration lacks `[dpu_install]`")]
+    #[error("the controller has no BFB image to install: its configuration lacks `[dpu_install]`")]
     NoBundle,
     /// The configuration has no platform certificate for DPUs.
     #[error("the configuration lacks `bmc.dpu_platform_certificate`")]

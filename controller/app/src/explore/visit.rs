@@ -91,7 +91,7 @@ impl Visitor {
                 continue;
             }
             let result = self.log_in(&bmc, &offer.access, &credentials, last).await;
-            let result = result.map_err(|error| format!("its login cannot be recorded: {error}"))?;
+            let result = result.map_err(|error| format!("its credentials cannot be recorded: {error}"))?;
             if result.as_ref().is_err_and(is_refusal) {
                 continue;
             }
@@ -189,7 +189,7 @@ impl Visitor {
             return Err(format!("it shows the serial or MAC address of host {host}, so its password is left as it is"));
         }
         // First, so that the new password is tried if the response is lost.
-        let unrecorded = |error: StoreError| format!("its login cannot be recorded: {error}");
+        let unrecorded = |error: StoreError| format!("its credentials cannot be recorded: {error}");
         let (at, access) = (Timestamp::now(), with(&offer.access, current));
         self.record(bmc, new, at, Some(LoginOutcome::Accepted)).await.map_err(unrecorded)?;
         if let Err(error) = self.redfish.change_password(&access, &new.password).await {
@@ -203,8 +203,8 @@ impl Visitor {
     }
 }
 
-const RATIONED: &str = "it gets no further login, because other BMCs have refused the listed credentials: list its \
-                        address, if it is an expected host's";
+const RATIONED: &str = "no further credentials are tried on it, because other BMCs have refused the listed \
+                        credentials: list its address, if it is an expected host's";
 const WANTS_PASSWORD: &str = "it answers nothing until its password is changed: list the new password, for DPUs the \
                               same for all, and the controller sets it";
 
@@ -216,12 +216,12 @@ fn explained(stop: Stop) -> String {
     match stop {
         Stop::NoCredentials => "no credentials are known to be its own: list them with its address".to_owned(),
         Stop::Wait(at) => format!(
-            "it has refused the login: check the listed user and password. So that its account is not locked, the \
-             next known login waits until {at}"
+            "it has refused the credentials: check the listed user and password. So that its account is not locked, \
+             the next known credentials wait until {at}"
         ),
         Stop::Refused(at) => format!(
-            "it has refused the login: correct the listed user and password. So that its account is not locked, only \
-             `sitectl host discover` tries again, from {at} on"
+            "it has refused the credentials: correct the listed user and password. So that its account is not locked, \
+             only `sitectl host discover` tries again, from {at} on"
         ),
     }
 }

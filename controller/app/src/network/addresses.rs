@@ -186,7 +186,7 @@ mod tests {
         let error = give_address(&mut tx, prefix, usable(), Choice::LowestBut(&[]), pool, "i", Timestamp::default())
             .await
             .unwrap_err();
-        assert_eq!(error.to_string(), "prefix 192.0.2.0/29 has no free address: 5 held");
+        assert_eq!(error.to_string(), "prefix 192.0.2.0/29 has no free address: 5 allocated");
     }
 
     #[tokio::test]

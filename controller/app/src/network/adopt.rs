@@ -259,7 +259,7 @@ fn address_conflicts(site: &SiteNetwork, addresses: &[Address]) -> Vec<String> {
         }
         for (own, what) in [(Some(site.admin.gateway), "admin.gateway"), (site.admin.svi, "admin.svi")] {
             if own == Some(*address) {
-                conflicts.push(format!("{what}: {address} is held by {owner}"));
+                conflicts.push(format!("{what}: {address} is allocated to {owner}"));
             }
         }
     }

@@ -107,6 +107,6 @@ mod tests {
             tx.claim_number(NumberPool::Vlan, number, owner, Timestamp::from_micros(1)).await.unwrap();
         }
         let error = next_number(&mut tx, NumberPool::Vlan, &(16..=17), &[]).await.unwrap_err();
-        assert_eq!(error.to_string(), "the site's VLAN pool 16-17 is used up (2 held): widen it in the site file");
+        assert_eq!(error.to_string(), "the site's VLAN pool 16-17 is used up (2 allocated): widen it in the site file");
     }
 }

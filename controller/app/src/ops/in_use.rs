@@ -13,7 +13,7 @@ pub(super) fn refusal_by_users<'a>(
 ) -> Option<OpError> {
     let user = users.into_iter().find(|user| user.deletion_requested_at.is_none())?;
     let title = if caller.tenant().is_some() && !user.metadata.name.is_empty() {
-        format!("server `{}`", user.metadata.name)
+        format!("instance `{}`", user.metadata.name)
     } else {
         format!("instance {}", user.id)
     };

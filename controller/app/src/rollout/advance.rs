@@ -46,7 +46,7 @@ use crate::{
 /// One transaction changes at most this many hosts, so that other writers get their turn.
 const HOSTS_PER_COMMIT: usize = 100;
 
-const NO_DPU_CAN_TRY: &str = "no DPU can try it: it waits for one that is fenced, silent or stopped, or for \
+const NO_DPU_CAN_TRY: &str = "no DPU can try it: it waits for one that is fenced, not reporting or stopped, or for \
                               `sitectl rollout resume --at-once`";
 const RACKS_ARE_DONE: &str = "the named racks have it: name the next with `sitectl rollout resume --rack RACK`";
 

@@ -217,11 +217,11 @@ pub(super) fn check_consent(plan: &site::RolloutPlan, consent: Consent) -> Resul
     }
     if !plan.openings.is_empty() && !consent.to_openings {
         let openings = plan.openings.join("\n");
-        return refused(format!("this opens ways that are closed; agree with --allow-openings:\n{openings}"));
+        return refused(format!("this opens paths that are closed; agree with --allow-openings:\n{openings}"));
     }
     if !plan.unasked_losses.is_empty() && !consent.to_losses {
         let losses = plan.unasked_losses.join("\n");
-        return refused(format!("this loses ways that the settings permit; agree with --allow-losses:\n{losses}"));
+        return refused(format!("this loses paths that the settings permit; agree with --allow-losses:\n{losses}"));
     }
     Ok(())
 }

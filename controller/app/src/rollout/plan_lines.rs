@@ -42,9 +42,9 @@ pub fn plan_lines(plan: &site::RolloutPlan) -> Vec<String> {
 pub fn outside_warning(plan: &site::RolloutPlan) -> Option<&'static str> {
     match (plan.outside_openings.is_empty(), plan.outside_losses.is_empty()) {
         (true, true) => None,
-        (false, true) => Some("this opens ways between tenants' public addresses and the outside"),
-        (true, false) => Some("this cuts ways between tenants' public addresses and the outside"),
-        (false, false) => Some("this opens and cuts ways between tenants' public addresses and the outside"),
+        (false, true) => Some("this opens paths between tenants' public addresses and the outside"),
+        (true, false) => Some("this cuts paths between tenants' public addresses and the outside"),
+        (false, false) => Some("this opens and cuts paths between tenants' public addresses and the outside"),
     }
 }
 

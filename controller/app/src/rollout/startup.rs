@@ -191,11 +191,11 @@ impl Rollouts {
             return Ok(Started::Kept(format!("rollout {} is not over", open.target.number), Some(plan)));
         }
         if !plan.openings.is_empty() {
-            let reason = "its own would open ways that are closed, which needs --allow-openings";
+            let reason = "its own would open paths that are closed, which needs --allow-openings";
             return Ok(Started::Kept(reason.to_owned(), Some(plan)));
         }
         if !plan.unasked_losses.is_empty() {
-            let reason = "its own would lose ways that they permit, which needs --allow-losses";
+            let reason = "its own would lose paths that they permit, which needs --allow-losses";
             return Ok(Started::Kept(reason.to_owned(), Some(plan)));
         }
         let author = Author::controller("the site file has been edited");

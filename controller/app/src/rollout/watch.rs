@@ -291,7 +291,7 @@ impl Watch {
             DpuCondition::Failed(reason) => Outcome::Worse(reason),
             DpuCondition::Doubtful(reason) if is_overdue => Outcome::Worse(reason),
             DpuCondition::Doubtful(reason) => Outcome::Waiting(reason),
-            DpuCondition::Good if is_silent => Outcome::Worse(format!("{} has fallen silent", watched.dpu.name)),
+            DpuCondition::Good if is_silent => Outcome::Worse(format!("{} has stopped reporting", watched.dpu.name)),
             DpuCondition::Good => Outcome::Good,
         };
         let is_decided = history.has_soaked || matches!(outcome, Outcome::Worse(_));

@@ -15,7 +15,7 @@ use crate::{
 pub(crate) enum Obstacle {
     #[error("the site has no address of its BMC")]
     NoAddress,
-    #[error("the logins of its BMCs have been deleted")]
+    #[error("the credentials of its BMCs have been deleted")]
     NoLogin,
     #[error("its rules have stopped the exploration of its BMCs")]
     Suppressed,

@@ -224,5 +224,5 @@ fn refusal(response: &RawResponse) -> WireError {
 
 /// The body of an upload is a stream, which can be sent only once.
 fn not_repeatable() -> WireError {
-    WireError::NotReady("it refused a login that it had just accepted".to_owned())
+    WireError::NotReady("it refused credentials that it had just accepted".to_owned())
 }

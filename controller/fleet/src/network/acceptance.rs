@@ -183,7 +183,7 @@ fn compare_ports(ways: &mut ChangedWays, before: &HostPort<'_>, after: &HostPort
         let anywhere = any_address(own.is_ipv6());
         let sampled = samples(anywhere, own.into(), &rules, &[]).zip(samples(own.into(), anywhere, &rules, &[]));
         let Some((to, from)) = sampled else {
-            return ways.openings.push("perhaps something: there are too many rules to compare all ways".to_owned());
+            return ways.openings.push("perhaps something: there are too many rules to compare all paths".to_owned());
         };
         inward.extend(to);
         outward.extend(from);

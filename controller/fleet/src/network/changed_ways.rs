@@ -82,7 +82,7 @@ pub fn changed_ways<'a>(
     let (kinds, places) = (kinds(records, vpcs, signature), places(&areas, vpcs, signature));
     let (ports, are_all_ports) = ports(old, new);
     if !kinds.is_empty() && (kinds.len() > MAX_KINDS || places.len() > MAX_PLACES || !are_all_ports) {
-        ways.openings.push("the settings have too many rules and prefixes to compare all ways".to_owned());
+        ways.openings.push("the settings have too many rules and prefixes to compare all paths".to_owned());
     }
     if kinds.is_empty() {
         let services = new.open_services().filter(is_new);

@@ -47,7 +47,7 @@ pub fn changed_ways_outside<'a>(
         let inward = samples(any_address(false), example.into(), &rules, &areas);
         let outward = samples(example.into(), any_address(false), &rules, &areas);
         let Some((mut inward, mut outward)) = inward.zip(outward) else {
-            ways.openings.push(format!("{public}: there are too many rules to compare all ways"));
+            ways.openings.push(format!("{public}: there are too many rules to compare all paths"));
             continue;
         };
         inward.retain(|packet| is_outside(packet.source));

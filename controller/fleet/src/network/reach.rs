@@ -519,7 +519,10 @@ fn travel(from: &HostPort<'_>, to: Destination<'_>, packet: &Packet, is_reply: b
         Destination::Port(port) => (Some(port), Some(port.vpc)),
         Destination::Vpc(vpc) => (None, Some(vpc)),
         Destination::Elsewhere if from.is_in_public_pool(packet.destination) => {
-            return deny(Layer::Routes, format!("the public address {} is attached to no server", packet.destination));
+            return deny(
+                Layer::Routes,
+                format!("the public address {} is attached to no instance", packet.destination),
+            );
         }
         Destination::Elsewhere => (None, None),
     };

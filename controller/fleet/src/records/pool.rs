@@ -83,10 +83,10 @@ impl PoolUsage {
 
 impl fmt::Display for PoolUsage {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} held", self.held)?;
+        write!(f, "{} allocated", self.held)?;
         match self.forgotten {
             0 => Ok(()),
-            forgotten => write!(f, ", {forgotten} of them by owners that the site has forgotten"),
+            forgotten => write!(f, ", {forgotten} of them to owners that were deleted by force"),
         }
     }
 }

@@ -26,7 +26,7 @@ pub(super) fn harm(request: &HostRequest) -> Option<Harm> {
     let kind: RequestKind = request.kind.parse().ok().filter(|_| !request.withdraw)?;
     let text = match kind {
         RequestKind::ForceDelete => "deletes all records at once, also of an instance, and cleans nothing",
-        RequestKind::Decommission => "reinstalls DPUs, resets BMCs to factory settings, and deletes their logins",
+        RequestKind::Decommission => "reinstalls DPUs, resets BMCs to factory settings, and deletes their credentials",
         RequestKind::Reset => "starts the lifecycle again, with restarts and a new set-up",
         RequestKind::CustomIpxe => {
             "restarts the host and installs its image or script again, which overwrites the disk"

@@ -62,10 +62,10 @@ impl Batch {
         let filter = ListServersRequest { name: name.to_owned(), tenant: tenant.to_owned(), ..Default::default() };
         // An empty name, as from an unset variable, would fit all.
         let servers = if filter.name.is_empty() { Vec::new() } else { matching(controller, &filter).await? };
-        let first = servers.first().ok_or_else(|| Failure::NotFound(format!("there is no server `{name}`")))?;
+        let first = servers.first().ok_or_else(|| Failure::NotFound(format!("there is no instance `{name}`")))?;
         if let Some(other) = servers.iter().find(|one| one.tenant != first.tenant) {
             return Err(Failure::Usage(format!(
-                "{} and {} have servers `{name}`: give --tenant",
+                "{} and {} have instances `{name}`: give --tenant",
                 first.tenant, other.tenant
             )));
         }

@@ -16,7 +16,7 @@ use crate::{connect::Controller, failure::Failure, output::Format, terminal};
 
 #[derive(clap::Subcommand)]
 pub(crate) enum RolloutCommand {
-    /// Says what would change, for how many DPUs and tenants, and who gains or loses a way to whom
+    /// Says what would change, for how many DPUs and tenants, and who gains or loses a network path to whom
     #[command(after_help = "Example:\n  sitectl rollout plan --site-file site.yaml")]
     Plan(WantedArgs),
     /// Shows the plan, and begins to roll it out
@@ -80,10 +80,10 @@ impl PaceArgs {
 
 #[derive(clap::Args)]
 pub(crate) struct HowArgs {
-    /// Agrees that tenants gain a way to each other or to the site
+    /// Agrees that tenants gain a network path to each other or to the site
     #[arg(long)]
     allow_openings: bool,
-    /// Agrees that tenants lose ways that the settings permit
+    /// Agrees that tenants lose paths that the settings permit
     #[arg(long)]
     allow_losses: bool,
     /// Waits until the rollout is over, and fails if it has gone back or a DPU does not confirm it
@@ -116,12 +116,12 @@ pub(crate) async fn run(
             }
             if !plan.openings.is_empty() && !how.allow_openings {
                 return Err(Failure::Refused(
-                    "this opens ways that are closed; agree with --allow-openings".to_owned(),
+                    "this opens paths that are closed; agree with --allow-openings".to_owned(),
                 ));
             }
             if !plan.unasked_losses.is_empty() && !how.allow_losses {
                 return Err(Failure::Refused(
-                    "this loses ways that the settings permit; agree with --allow-losses".to_owned(),
+                    "this loses paths that the settings permit; agree with --allow-losses".to_owned(),
                 ));
             }
             if !plan.changes.is_empty() && !yes && terminal::is_interactive() {

@@ -17,7 +17,7 @@ pub(crate) struct RollbackArgs {
     /// Only shows the plan
     #[arg(long, conflicts_with = "wait")]
     dry_run: bool,
-    /// Agrees that tenants gain a way to each other or to the site
+    /// Agrees that tenants gain a network path to each other or to the site
     #[arg(long)]
     allow_openings: bool,
     /// Waits until the DPUs have confirmed it, and fails if they do not

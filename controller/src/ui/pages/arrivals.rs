@@ -121,7 +121,7 @@ impl View for Arrivals {
             }
             @if !self.hosts.is_empty() {
                 section {
-                    h2 { "Found, but in setup or in trouble" }
+                    h2 { "Found, but in setup or in need of attention" }
                     (table(&found_heads, self.hosts.iter().map(|host| found_row(host, now)), ""))
                 }
             }

@@ -121,7 +121,10 @@ impl Credentials {
 }
 
 fn not_stored(file: &LoginFile, error: &io::Error) -> StoreError {
-    StoreError::Failed { doing: "storing the logins of BMCs", fault: format!("{}: {error}", file.path().display()) }
+    StoreError::Failed {
+        doing: "storing the credentials of BMCs",
+        fault: format!("{}: {error}", file.path().display()),
+    }
 }
 
 /// Returns the former logins; an empty one is deleted.

@@ -30,7 +30,7 @@ impl Tx {
             .bind(key.id().name())
             .fetch_optional(self.changing_only(machine, Parts::FINDINGS))
             .await
-            .map_err(failed("reading a finding"))?;
+            .map_err(failed("reading a record"))?;
         let stored = row.map(|row| read_finding(&Row(&row))).transpose()?;
         if stored.is_some_and(|stored| key.decode(&stored).is_err()) {
             return Ok(());
@@ -68,7 +68,7 @@ impl Tx {
         .bind(origin)
         .execute(self.changing_only(machine, Parts::FINDINGS))
         .await
-        .map_err(failed("recording a finding"))?;
+        .map_err(failed("storing a record"))?;
         Ok(())
     }
 
@@ -83,7 +83,7 @@ impl Tx {
             .bind(name)
             .execute(self.changing_only(machine, Parts::FINDINGS))
             .await
-            .map_err(failed("forgetting a finding"))?;
+            .map_err(failed("deleting a record"))?;
         Ok(done.rows_affected() > 0)
     }
 
@@ -94,7 +94,7 @@ impl Tx {
                 .bind(machine.as_str())
                 .fetch_all(&mut *self.inner)
                 .await
-                .map_err(failed("reading findings"))?;
+                .map_err(failed("reading records"))?;
         rows.iter().map(|row| read_finding(&Row(row))).collect()
     }
 }

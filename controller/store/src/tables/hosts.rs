@@ -48,7 +48,7 @@ impl Tx {
         // A host whose BMC has a login has not left.
         let may_have_left = known.as_ref().is_some_and(|host| host.bmc.username.is_empty()) && new.has_logins();
         if may_have_left && self.logins_are_deleted(&new.id).await? {
-            tracing::warn!(host = %new.name, "the host has left management: no logins are stored for its BMCs");
+            tracing::warn!(host = %new.name, "the host has left management: no credentials are stored for its BMCs");
             bare = new.without_logins();
             new = &bare;
         }

@@ -316,7 +316,7 @@ async fn changed_networks_are_confirmed_and_fit_what_is_given_out() {
         refusal.contains(&format!("loopback_prefix: 10.180.62.1 of {} is not in 10.99.0.0/24", dpu(1, 0))),
         "{refusal}"
     );
-    assert!(refusal.contains(&format!("admin.gateway: 10.180.60.2 is held by {}", dpu(1, 0))), "{refusal}");
+    assert!(refusal.contains(&format!("admin.gateway: 10.180.60.2 is allocated to {}", dpu(1, 0))), "{refusal}");
     assert_eq!(versions().await, [2, 2]);
 }
 
@@ -345,7 +345,7 @@ async fn settings_that_collide_with_what_is_given_out_are_not_adopted() {
         (&|it, _| it.admin.vlan = 100, format!("admin.vlan: 100 is that of instance {instance}")),
         (
             &|it, _| it.admin.svi = Some("10.180.60.2".parse().unwrap()),
-            format!("admin.svi: 10.180.60.2 is held by {d10}"),
+            format!("admin.svi: 10.180.60.2 is allocated to {d10}"),
         ),
         (
             &|it, _| it.admin.prefix = "10.180.60.0/30".parse().unwrap(),

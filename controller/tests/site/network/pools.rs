@@ -52,8 +52,8 @@ async fn an_empty_prefix_says_who_holds_its_addresses(database: &Database) {
         assert_eq!(refusal.code(), Code::ResourceExhausted);
         refusal.message().to_owned()
     };
-    assert_eq!(refused().await, "prefix 203.0.113.0/30 has no free address: 1 held");
+    assert_eq!(refused().await, "prefix 203.0.113.0/30 has no free address: 1 allocated");
     site.forget_host(1).await;
-    let forgotten = "1 held, 1 of them by owners that the site has forgotten";
+    let forgotten = "1 allocated, 1 of them to owners that were deleted by force";
     assert_eq!(refused().await, format!("prefix 203.0.113.0/30 has no free address: {forgotten}"));
 }

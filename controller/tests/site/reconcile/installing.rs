@@ -425,7 +425,7 @@ async fn a_reinstallation_behind_a_silent_dpu_asks_for_a_start_and_not_for_an_up
 
     let request = forge::InstancePowerRequest { instance_id, boot_with_custom_ipxe: true, ..Default::default() };
     let refusal = site.forge.invoke_instance_power(Request::new(request.clone())).await.unwrap_err();
-    assert!(refusal.message().ends_with("if the server is off, start it first"), "{refusal}");
+    assert!(refusal.message().ends_with("if the instance is off, start it first"), "{refusal}");
     confirm(&site, 1).await;
     site.forge.invoke_instance_power(Request::new(request)).await.unwrap();
 }

@@ -87,7 +87,7 @@ async fn every_refusal_has_a_reason_that_says_whether_waiting_helps() {
     acme.must("PUT security-groups/web", json!({})).await;
     acme.must("POST servers", json!({ "name": "a", "count": 2, "type": "gpu-8", "security_group": "web" })).await;
     acme.must("DELETE servers/a-1", Value::Null).await;
-    assert_eq!(acme.call("DELETE vpcs/blue", Value::Null).await.1["message"], "VPC `blue` is used by server `a-2`");
+    assert_eq!(acme.call("DELETE vpcs/blue", Value::Null).await.1["message"], "VPC `blue` is used by instance `a-2`");
     let deletions = ["DELETE vpcs/blue", "DELETE security-groups/web"];
     for line in deletions {
         assert_eq!(acme.refusal(line, Value::Null).await, "409 in_use", "{line}");

@@ -33,7 +33,7 @@ async fn stored_things_files_and_labels_go_with_a_count_or_a_chosen_host() {
         (operator, on_host, 0, "host-7"),
         (operator, on_host, 0, "host-7"),
         (operator, "instance create db --host any --vpc blue@acme", 1, "is taken by a different request"),
-        (operator, "instance create two --host host-1 --count 2 --tenant acme", 1, "host: is for one server"),
+        (operator, "instance create two --host host-1 --count 2 --tenant acme", 1, "host: is for one instance"),
         (operator, "instance create two --host host-7 --tenant acme", 1, "host host-7 has instance"),
         (operator, "instance create two --host host-1 --beside db --tenant acme", 1, "is not in the `rack`"),
         (operator, "instance create Two --host host-8 --tenant acme", 0, "gets no host name"),

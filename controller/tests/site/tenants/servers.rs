@@ -52,7 +52,7 @@ async fn a_repeat_returns_the_same_servers_although_nothing_is_free() {
         assert_eq!(acme.refusal("POST servers", other).await, "409 name_taken name", "{field}");
     }
     acme.must("DELETE servers/train-2", Value::Null).await;
-    assert_eq!(acme.call("POST servers", request).await.1["message"], "name: 6 of the 7 servers `train` are left");
+    assert_eq!(acme.call("POST servers", request).await.1["message"], "name: 6 of the 7 instances `train` are left");
     site.daemon.stop().await;
 }
 

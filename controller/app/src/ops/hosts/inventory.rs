@@ -221,8 +221,8 @@ impl Operations {
         for host in hosts.iter().filter(|host| host.has_logins()) {
             if tx.logins_are_deleted(&host.id).await? {
                 return Err(OpError::FailedPrecondition(format!(
-                    "host {} has left management, and its BMCs get no logins again: leave them out, or start again \
-                     with `sitectl host delete {0}` and `sitectl host restore {0}`",
+                    "host {} has left management, and its BMCs get no credentials again: leave them out, or start \
+                     again with `sitectl host delete {0}` and `sitectl host restore {0}`",
                     host.name
                 )));
             }

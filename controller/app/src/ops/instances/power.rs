@@ -140,8 +140,8 @@ impl Operations {
             // An alert replaces the report of a silent agent, so nobody knows whether that agent relays.
             let is_silent = silent_dpus(record, &self.queries.rules().of(record), request.at) > 0;
             if is_silent && !facts::agent_relays_boots(record) {
-                let why = "the host's DPU does not relay boot requests while it is silent: if the server is off, \
-                           start it first";
+                let why = "the host's DPU does not relay boot requests while it is not reporting: if the instance is \
+                           off, start it first";
                 return Err(OpError::FailedPrecondition(why.to_owned()).into());
             }
             self.check_installable(record, instance)?;

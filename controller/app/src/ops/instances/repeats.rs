@@ -103,7 +103,7 @@ impl Operations {
     /// instances can share a name, as in NICo.
     pub(super) fn check_no_server_has(&self, tenant: &TenantName, name: &str) -> Result<(), DetailedError> {
         if self.cached_now().is_some_and(|site| site.has_server(tenant.as_str(), name)) {
-            let why = format!("the tenant has a server `{name}` already");
+            let why = format!("the tenant has an instance `{name}` already");
             return Err(field_error(OpError::AlreadyExists, "metadata.name", why).because(Reason::NameTaken));
         }
         Ok(())

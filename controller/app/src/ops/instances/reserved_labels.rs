@@ -36,7 +36,7 @@ pub(super) fn check_unprotected(instance: &Instance) -> Result<(), OpError> {
     if !is_protected(&instance.metadata) {
         return Ok(());
     }
-    let why = format!("server `{}` is protected: first set its `protected` to false", instance.metadata.name);
+    let why = format!("instance `{}` is protected: first set its `protected` to false", instance.metadata.name);
     Err(OpError::FailedPrecondition(why).because(Reason::Protected))
 }
 
@@ -58,7 +58,7 @@ pub(super) fn metadata_after_update(
     if !is_protected(&metadata) {
         metadata.labels.retain(|label| label.key != PROTECTED);
     } else if config.os.as_ref().is_some_and(|os| os.run_provisioning_instructions_on_every_boot) {
-        let why = "a server cannot both be protected and be installed at every boot".to_owned();
+        let why = "an instance cannot both be protected and be installed at every boot".to_owned();
         return Err(OpError::FailedPrecondition(why).because(Reason::Protected));
     }
     Ok(metadata)

@@ -27,7 +27,7 @@ impl Operations {
         };
         if !tx.release_forgotten(wanted).await? {
             return Err(OpError::FailedPrecondition(format!(
-                "address {wanted} is held by {}, which still exists",
+                "address {wanted} is allocated to {}, which still exists",
                 held.owner
             )));
         }
@@ -42,7 +42,7 @@ impl Operations {
         if dpus.is_empty() {
             if tx.with_holdings(|table| table.has(Holding::Address(address))) {
                 return Err(OpError::FailedPrecondition(format!(
-                    "address {address} is held by a DPU of the site that has yet to confirm this database"
+                    "address {address} is allocated to a DPU of the site that has yet to confirm this database"
                 )));
             }
             return Err(OpError::NotFound(format!("nobody holds address {address}")));
@@ -76,7 +76,7 @@ async fn end_routes_of_forgotten(tx: &mut Change<'_>, address: IpAddr) -> Result
     }
     match known_dpu {
         Some(name) if !has_ended_one => Err(OpError::FailedPrecondition(format!(
-            "address {address} is held until DPU {name} has confirmed its end"
+            "address {address} stays allocated until DPU {name} has confirmed its end"
         ))),
         _ => Ok(has_ended_one),
     }

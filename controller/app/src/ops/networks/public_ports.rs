@@ -111,6 +111,6 @@ impl Operations {
 }
 
 fn still_attached(field: &str, instance: &Instance, unfit: &Unfit) -> DetailedError {
-    let why = format!("detach the public addresses of server {} first, because {unfit}", instance.id);
+    let why = format!("detach the public addresses of instance {} first, because {unfit}", instance.id);
     field_error(OpError::FailedPrecondition, field, why).because(Reason::InUse)
 }

@@ -271,7 +271,7 @@ impl Operations {
         match checked {
             // The instance that it names may be another tenant's, in a peer.
             Err(refusal) if matches!(refusal.error(), OpError::FailedPrecondition(_)) && caller.tenant().is_some() => {
-                let why = "a server in the VPC or a peer would have too many rules";
+                let why = "an instance in the VPC or a peer would have too many rules";
                 Err(OpError::FailedPrecondition(why.to_owned()).about("prefixes"))
             }
             other => other,
@@ -378,7 +378,7 @@ pub(super) fn told(caller: &Caller, error: VpcError) -> OpError {
         _ if caller.tenant().is_none() => error.into(),
         VpcError::Overlap { .. } => prefix_in_use().into(),
         VpcError::SegmentInUse { address, .. } => {
-            busy(&format!("still has a server at {address}")).because(Reason::InUse)
+            busy(&format!("still has an instance at {address}")).because(Reason::InUse)
         }
         VpcError::Peered { .. } => busy("is peered with another"),
         VpcError::Held { .. } => busy("is held until the site's network has confirmed that nothing uses it"),

@@ -62,7 +62,7 @@ impl Operations {
         unfence(&mut tx, &self.store, &dpu, &held, now).await?;
         tx.describe(format!("made DPU {} run the site's configuration", dpu.name));
         tx.commit().await?;
-        tracing::warn!(dpu = %dpu.name, "an operator replaces what a held DPU runs with this site's configuration");
+        tracing::warn!(dpu = %dpu.name, "an operator replaces what a fenced DPU runs with this site's configuration");
         Ok(())
     }
 

@@ -124,7 +124,7 @@ pub(super) fn wanted_servers(
         let wanted = grown_group(&request.name, names, &holders)?;
         if all_exist(&wanted) && own.is_empty() && !asks_only_for_size(request) {
             return Err(name_taken(format!(
-                "no server of `{}` is missing, and a different request has created them",
+                "no instance of `{}` is missing, and a different request has created them",
                 request.name
             )));
         }
@@ -135,7 +135,7 @@ pub(super) fn wanted_servers(
         return Ok(wanted);
     }
     if own.len() == holders.len() {
-        return Err(name_taken(format!("{} of the {} servers `{}` are left", own.len(), names.len(), request.name)));
+        return Err(name_taken(format!("{} of the {} instances `{}` are left", own.len(), names.len(), request.name)));
     }
     Err(name_taken(format!("`{}` is taken by a different request", request.name)))
 }
@@ -143,7 +143,7 @@ pub(super) fn wanted_servers(
 /// A group that began as the single server `web` keeps that one in the place of `web-1`.
 fn grown_group(group: &str, names: &[String], holders: &[&Instance]) -> Result<Vec<WantedServer>, DetailedError> {
     if let Some(stranger) = holders.iter().find(|holder| !is_member(holder, group)) {
-        return Err(name_taken(format!("`{}` was not created as a server of `{group}`", stranger.metadata.name)));
+        return Err(name_taken(format!("`{}` was not created as an instance of `{group}`", stranger.metadata.name)));
     }
     let mut names = names.to_vec();
     if let Some(first) = names.first_mut() {

@@ -66,7 +66,8 @@ fn check_not_name_of_several(name: &str, visible: &[&Instance], matches: &[&Inst
         }
         let tenant = &instance.tenant;
         if matches.iter().all(|matching| matching.tenant != *tenant) {
-            let why = format!("{tenant} has several servers `{name}`: name one, such as `{}`", instance.metadata.name);
+            let why =
+                format!("{tenant} has several instances `{name}`: name one, such as `{}`", instance.metadata.name);
             return Err(invalid_field("server", why));
         }
     }
@@ -75,5 +76,5 @@ fn check_not_name_of_several(name: &str, visible: &[&Instance], matches: &[&Inst
 
 /// Returns the refusal for a server that does not exist, or that the caller does not see.
 pub(super) fn no_such_server(id_or_name: &str) -> DetailedError {
-    OpError::NotFound(format!("there is no server `{}`", id_or_name.escape_default())).into()
+    OpError::NotFound(format!("there is no instance `{}`", id_or_name.escape_default())).into()
 }

@@ -142,7 +142,7 @@ fn is_wait_over(wait_for: &str, servers: &[Server]) -> Result<bool, DetailedErro
         return Ok(servers.iter().all(|server| server.state == wait_for));
     }
     if servers.is_empty() {
-        return Err(field_error(OpError::NotFound, "wait_for", "no server matches the request"));
+        return Err(field_error(OpError::NotFound, "wait_for", "no instance matches the request"));
     }
     // A released server never reaches another state, so it must not hold up the wait for its successor.
     let is_settled = |server: &Server| server.state == wait_for || server.state == "terminating";

@@ -130,7 +130,7 @@ fn type_of_chosen_host(
     location: &Location,
 ) -> Result<String, DetailedError> {
     if count > 1 {
-        return Err(invalid_field("host", "is for one server"));
+        return Err(invalid_field("host", "is for one instance"));
     }
     let unknown = || OpError::NotFound(format!("the site does not know host {host}")).about("host");
     let record = cache.host(host).ok_or_else(unknown)?;

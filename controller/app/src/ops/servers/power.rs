@@ -59,16 +59,16 @@ impl Operations {
         let operation = if is_on { "power_on" } else { "power_off" };
 
         if instance.deletion_requested_at.is_some() {
-            return Err(OpError::FailedPrecondition("the server is being deleted".to_owned()).into());
+            return Err(OpError::FailedPrecondition("the instance is being deleted".to_owned()).into());
         }
         let pending = pending_maintenance(&record, &instance);
         let is_other_pending = pending.is_some_and(|pending| pending.argument("operation") != Some(operation));
         if is_other_pending || !rules.own_arms_read(state, "requests.maintenance_approved") {
-            let why = "the site works on the server's host: try again later";
+            let why = "the site works on the instance's host: try again later";
             return Err(OpError::FailedPrecondition(why.to_owned()).because(Reason::TryAgain).into());
         }
         if !rules.own_arms_read(state, rules::Bmc::power.name()) {
-            let why = "the server cannot be stopped or started until the site's operators have run \
+            let why = "the instance cannot be stopped or started until the site's operators have run \
                        `sitectl rules upgrade`";
             return Err(OpError::FailedPrecondition(why.to_owned()).into());
         }

@@ -62,7 +62,7 @@ pub(super) fn server_names(request: &CreateServersRequest) -> Result<Vec<String>
     short_text("name", name)?;
     let count = request.count.unwrap_or(1) as usize;
     if name.is_empty() && (count > 1 || request.grow) {
-        return Err(invalid_field("name", "is needed for several servers"));
+        return Err(invalid_field("name", "is needed for several instances"));
     }
     match count {
         1 => Ok(vec![name.clone()]),
@@ -190,7 +190,7 @@ pub(super) fn allocation_template(
         ..Default::default()
     };
     if request.protected && config.os.as_ref().is_some_and(|os| os.run_provisioning_instructions_on_every_boot) {
-        return Err(invalid_field("protected", "a server cannot both be protected and be installed at every boot"));
+        return Err(invalid_field("protected", "an instance cannot both be protected and be installed at every boot"));
     }
     Ok(forge::InstanceAllocationRequest {
         config: Some(config),

@@ -184,7 +184,7 @@ fn subject(instance: &Instance) -> String {
     if instance.metadata.name.is_empty() {
         return format!("instance {}", instance.id);
     }
-    format!("server `{}`", instance.metadata.name)
+    format!("instance `{}`", instance.metadata.name)
 }
 
 /// Returns the instance with the system that the request names.
@@ -202,7 +202,7 @@ fn with_new_system(
     };
     let wanted = with_system(cache, before, &system)?;
     if wanted.config.os.as_ref().is_none_or(|os| os.variant.is_none()) {
-        return Err(invalid_field("image", "is needed, since the server has none"));
+        return Err(invalid_field("image", "is needed, since the instance has none"));
     }
     Ok(wanted)
 }

@@ -114,7 +114,8 @@ impl Operations {
         }
         order.location.value = best.map(|(rack, _)| rack.clone());
         if best.is_none() && size > order.count {
-            let why = format!("no `{}` has room for {size} servers of this type", order.location.key.escape_default());
+            let why =
+                format!("no `{}` has room for {size} instances of this type", order.location.key.escape_default());
             return Err(
                 field_error(OpError::FailedPrecondition, "placement_group_size", why).because(Reason::NoCapacity)
             );

@@ -57,7 +57,7 @@ pub(super) fn check_unchanged(
         ("addresses", !request.addresses.is_empty() && request.addresses != shown.addresses),
     ];
     if let Some(field) = first_changed(&fixed) {
-        return Err(invalid_field(field, "cannot be changed by an update of the server"));
+        return Err(invalid_field(field, "cannot be changed by an update of the instance"));
     }
 
     let present_user_data = user_data_of(instance);
