@@ -9,7 +9,8 @@ use crate::proofs::shipped::{Files, files, impact, load, load_site};
 
 fn manual() -> String {
     let root = testbed::workspace();
-    ["docs/rule-language.md", "docs/rule-tests.md"].map(|page| fs::read_to_string(root.join(page)).unwrap()).concat()
+    let pages = ["docs/rule-language.md", "docs/invariants.md", "docs/reference/details-rules.md"];
+    pages.map(|page| fs::read_to_string(root.join(page)).unwrap()).concat()
 }
 
 /// Returns the blocks of code in one language.
@@ -42,7 +43,7 @@ fn rhai_examples() -> Files {
 
 /// Only these pages teach whole packs. The examples of all others are a site's files.
 fn is_for_whole_pack(name: &str) -> bool {
-    name.starts_with("a_rule-language_") || name.starts_with("a_interlocks_")
+    ["a_rule-language_", "a_details-rules_", "a_interlocks_"].iter().any(|page| name.starts_with(page))
 }
 
 fn shipped_with(examples: &[(String, String)]) -> RuleSet {
