@@ -124,7 +124,15 @@ pub(crate) async fn run(command: DpuCommand, mut controller: Controller, format:
                 let request = ClearManagedHostQuarantineStateRequest { machine_id };
                 let answer = controller.forge.clear_managed_host_quarantine_state(request).await.map_err(failure)?;
                 match answer.into_inner().prior_quarantine_state {
-                    Some(_) => format!("the DPUs of {host} permit its traffic again once they have applied it"),
+                    Some(_) => match controller.readable_host(id.as_str()).await {
+                        Ok(Some(now)) if now.quarantined => {
+                            format!("{host} may run a former tenant's system, so its quarantine ends with its restart")
+                        }
+                        Ok(_) => format!("the DPUs of {host} permit its traffic again once they have applied it"),
+                        Err(error) => {
+                            format!("your quarantine of {host} has ended, but the host cannot be read: {error}")
+                        }
+                    },
                     None => format!("{host} was not in quarantine"),
                 }
             } else {

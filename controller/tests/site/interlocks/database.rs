@@ -38,6 +38,11 @@ async fn quarantine(site: &ManagedSite) {
     site.app.operations().set_quarantine(&operator, &host(1), None).await.unwrap();
 }
 
+async fn end_quarantine(site: &ManagedSite) -> Result<(), String> {
+    let operator = app::ops::Caller::new(app::ops::Role::Operator, None);
+    site.app.operations().clear_quarantine(&operator, &host(1)).await.map(drop).map_err(|error| error.to_string())
+}
+
 /// The site after its own database was restored, and resumed by force.
 pub(super) async fn restored_and_forced(site: ManagedSite) -> ManagedSite {
     let site = restored(site).await;
@@ -110,14 +115,38 @@ async fn no_quarantine_ends_before_the_host_of_an_accepted_dpu_has_restarted() {
             quarantine(&site).await;
         }
         accept(&site).await.unwrap();
-        let operator = app::ops::Caller::new(app::ops::Role::Operator, None);
-        let refusal = site.app.operations().clear_quarantine(&operator, &host(1)).await.unwrap_err();
-        assert!(refusal.to_string().contains("would get onto the admin network"), "{refusal}");
+        if is_operators {
+            end_quarantine(&site).await.unwrap();
+        }
+        let refusal = end_quarantine(&site).await.unwrap_err();
+        assert!(refusal.contains("would get onto the admin network"), "{refusal}");
         assert!(site.record(1).await.host.quarantine.is_some());
 
         settle(&site, 1).await;
         assert_eq!(site.bmc(1).resets(), ["ForceRestart"]);
-        site.app.operations().clear_quarantine(&operator, &host(1)).await.unwrap();
+        assert!(site.record(1).await.host.quarantine.is_none());
+    }
+}
+
+#[tokio::test]
+async fn a_host_that_may_have_booted_its_disk_in_a_quarantine_restarts_before_it_gets_out() {
+    for has_image_reported in [false, true] {
+        let site = ManagedSite::start(1, RESTARTS).await;
+        site.report(serving(1, 7)).await.unwrap();
+        quarantine(&site).await;
+        accept(&site).await.unwrap();
+        settle(&site, 1).await;
+        assert_eq!(site.bmc(1).resets(), ["ForceRestart"]);
+        if has_image_reported {
+            site.event("rebooted", &[]).await.unwrap();
+        }
+
+        end_quarantine(&site).await.unwrap();
+        assert_eq!(site.record(1).await.host.quarantine.is_none(), has_image_reported);
+        site.acknowledge_all(1).await;
+        settle(&site, 1).await;
+        assert_eq!(site.bmc(1).resets().len(), if has_image_reported { 1 } else { 2 });
+        settle(&site, 1).await;
         assert!(site.record(1).await.host.quarantine.is_none());
     }
 }

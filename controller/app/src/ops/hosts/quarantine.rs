@@ -1,6 +1,6 @@
 //! Sets, shows and clears the quarantine of a host, which blocks all its traffic.
 
-use fleet::{Finding, FindingId, Quarantine};
+use fleet::{Finding, FindingId, HostRecord, Quarantine};
 use proto::MachineId;
 use types::Timestamp;
 
@@ -39,8 +39,8 @@ impl Operations {
         change_quarantine(tx, host, Some(Quarantine { reason }), may_be_fenced).await
     }
 
-    /// Lets a host's traffic pass again, and returns its former quarantine. This is refused while it would put a
-    /// tenant's system on the admin network.
+    /// Lets a host's traffic pass again, and returns its former quarantine. If that could put a tenant's system on the
+    /// admin network, the host stays quarantined until its restart.
     pub async fn clear_quarantine(&self, caller: &Caller, host: &MachineId) -> Result<Option<Quarantine>, OpError> {
         caller.require(Permission::Operate)?;
         change_quarantine(self.begin(caller).await?, host, None, false).await
@@ -66,12 +66,9 @@ async fn change_quarantine(
             host.name
         )));
     }
-    if wanted.is_none() && tenant_system::needs_quarantine(&record) {
-        return Err(OpError::FailedPrecondition(format!(
-            "a tenant's system may still run on {0}, and would get onto the admin network: run \
-             `sitectl host power {0} off` first",
-            host.name
-        )));
+    if wanted.is_none() && tenant_system::may_run_after_quarantine(&record) {
+        keep_until_restart(tx, &record, now).await?;
+        return Ok(host.quarantine);
     }
     let mut use_admin_network = host.use_admin_network;
     // Only the DPUs' reports show a hand-over since the backup. On the admin network they would stop naming the instance,
@@ -99,6 +96,25 @@ async fn change_quarantine(
     tx.describe(if wanted.is_some() { "quarantined the host" } else { "ended the quarantine" });
     tx.commit().await?;
     Ok(host.quarantine)
+}
+
+/// Replaces an operator's quarantine with the controller's own, which only the host's restart ends.
+async fn keep_until_restart(mut tx: Change<'_>, record: &HostRecord, now: Timestamp) -> Result<(), OpError> {
+    let host = &record.host;
+    if tenant_system::is_quarantined_until_restart(record) {
+        return Err(OpError::FailedPrecondition(format!(
+            "a tenant's system may still run on {0}, and would get onto the admin network: the quarantine ends with the \
+             host's restart, and `sitectl host explain {0}` says what that waits for",
+            host.name
+        )));
+    }
+    let quarantine = tenant_system::quarantine_until_restart();
+    tx.set_host_network(&host.id, host.desired_network_version, host.use_admin_network, Some(&quarantine), now).await?;
+    tx.put_finding(&host.id, &Finding::new(FindingId::TENANT_SYSTEM, true, now)).await?;
+    tx.remove_finding(&host.id, FindingId::FENCED_QUARANTINE).await?;
+    tx.describe("let the quarantine end with the host's restart");
+    tx.commit().await?;
+    Ok(())
 }
 
 fn unknown(host: &MachineId) -> OpError {
