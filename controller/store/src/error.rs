@@ -223,6 +223,21 @@ pub type Result<T> = std::result::Result<T, StoreError>;
 
 #[cfg(test)]
 mod tests {
+    use std::{io::Read as _, net::TcpListener};
+
+    use sqlx::{Connection as _, PgConnection};
+
+    #[tokio::test]
+    async fn a_proxy_that_closes_the_connection_is_an_outage() {
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let url = format!("postgres://site@{}/site?sslmode=prefer", listener.local_addr().unwrap());
+        // The proxy reads the request for TLS, since unread bytes would turn the end into a reset.
+        let proxy = std::thread::spawn(move || listener.accept().unwrap().0.read_exact(&mut [0; 8]).unwrap());
+        let error = super::failed("connecting")(PgConnection::connect(&url).await.unwrap_err());
+        proxy.join().unwrap();
+        assert!(matches!(error, super::StoreError::Unavailable { .. }), "{error}");
+    }
+
     #[test]
     fn a_code_of_postgres_is_not_read_as_one_of_sqlite() {
         // The lowest bytes of the last two are those of SQLITE_BUSY and SQLITE_LOCKED.
