@@ -2,7 +2,7 @@
 
 use maud::{Markup, html};
 
-use super::runbooks;
+use super::{book, runbooks};
 
 struct Group {
     title: &'static str,
@@ -12,6 +12,12 @@ struct Group {
 struct Entry {
     path: &'static str,
     title: &'static str,
+}
+
+impl Entry {
+    fn is_served(&self) -> bool {
+        self.path != book::PATH || book::is_installed()
+    }
 }
 
 const GROUPS: &[Group] = &[
@@ -66,6 +72,7 @@ const GROUPS: &[Group] = &[
             Entry { path: "/certificates", title: "Certificates" },
             Entry { path: "/drivers", title: "Drivers" },
             Entry { path: runbooks::PATH, title: "Runbooks" },
+            Entry { path: book::PATH, title: "Manual" },
         ],
     },
 ];
@@ -79,7 +86,7 @@ pub(super) fn html(path: &str) -> Markup {
             @for group in GROUPS {
                 div role="group" aria-label=(group.title) {
                     strong aria-hidden="true" { (group.title) }
-                    @for entry in group.entries {
+                    @for entry in group.entries.iter().filter(|entry| entry.is_served()) {
                         @let current = if path.starts_with(entry.path) { Some("page") } else { None };
                         a href=(entry.path) aria-current=[current] { (entry.title) }
                     }

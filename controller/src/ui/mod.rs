@@ -7,6 +7,7 @@
 mod admission;
 mod arrival;
 mod bmc_readings;
+mod book;
 mod census;
 mod command;
 mod driver;
@@ -86,6 +87,7 @@ pub(crate) fn router(sources: PageSources, admission: Admission) -> Router {
             response
         }))
         .with_state(Arc::new(Ui { sources, admission }))
+        .merge(book::router())
 }
 
 async fn login(State(ui): State<Arc<Ui>>, uri: Uri) -> Response {

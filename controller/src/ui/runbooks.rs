@@ -5,7 +5,7 @@ use std::{collections::BTreeSet, sync::LazyLock};
 use maud::{Markup, html};
 use pulldown_cmark::{Event, Options, Parser, Tag, TagEnd, html::push_html};
 
-use super::parts::clipped;
+use super::{book, parts::clipped};
 
 /// Where the page is served: as in the manual, so that the `runbook_url` of a Prometheus alert works here, too.
 pub(super) const PATH: &str = "/docs/alerts.md";
@@ -13,7 +13,8 @@ pub(super) const PATH: &str = "/docs/alerts.md";
 /// The section for probes that have none of their own.
 const OTHER_ALERTS: &str = "other-alerts";
 
-static RUNBOOKS: LazyLock<Runbooks> = LazyLock::new(|| Runbooks::of(include_str!("../../../docs/alerts.md")));
+static RUNBOOKS: LazyLock<Runbooks> =
+    LazyLock::new(|| Runbooks::of(include_str!("../../../docs/alerts.md"), book::is_installed()));
 
 struct Runbooks {
     html: String,
@@ -21,8 +22,8 @@ struct Runbooks {
 }
 
 impl Runbooks {
-    /// Headings get the anchors that GitHub gives them. Links to pages that are not served become text.
-    fn of(markdown: &str) -> Self {
+    /// Headings get the anchors that GitHub gives them. Links to other pages lead into the book, or become text.
+    fn of(markdown: &str, has_book: bool) -> Self {
         let events: Vec<_> = Parser::new_ext(markdown, Options::ENABLE_TABLES).collect();
         let (mut kept, mut anchors, mut is_link_dropped) = (Vec::new(), BTreeSet::new(), false);
         for (place, event) in events.iter().enumerate() {
@@ -32,6 +33,11 @@ impl Runbooks {
                     let id = Some(anchor.clone().into());
                     kept.push(Event::Start(Tag::Heading { level: *level, id, classes: Vec::new(), attrs: Vec::new() }));
                     anchors.insert(anchor);
+                }
+                Event::Start(Tag::Link { link_type, dest_url, title, id }) if has_book && !dest_url.contains("://") => {
+                    let dest_url = dest_url.replacen(".md", ".html", 1).into();
+                    let link = Tag::Link { link_type: *link_type, dest_url, title: title.clone(), id: id.clone() };
+                    kept.push(Event::Start(link));
                 }
                 Event::Start(Tag::Link { dest_url, .. }) if !dest_url.starts_with('#') => is_link_dropped = true,
                 Event::End(TagEnd::Link) if is_link_dropped => is_link_dropped = false,
@@ -82,9 +88,15 @@ mod tests {
 
     #[test]
     fn headings_get_anchors_and_only_links_within_the_page_stay() {
-        let page = Runbooks::of("## Other `alerts`\n\n[here](#other-alerts), [there](install.md)");
+        let page = Runbooks::of("## Other `alerts`\n\n[here](#other-alerts), [there](install.md)", false);
         let expected = "<h2 id=\"other-alerts\">Other <code>alerts</code></h2>\n<p><a href=\"#other-alerts\">here</a>, there</p>\n";
         assert_eq!(page.html, expected);
+    }
+
+    #[test]
+    fn links_to_other_pages_lead_into_the_book() {
+        let page = Runbooks::of("[here](#a), [there](install.md#b)", true);
+        assert_eq!(page.html, "<p><a href=\"#a\">here</a>, <a href=\"install.html#b\">there</a></p>\n");
     }
 
     #[test]

@@ -57,11 +57,12 @@ fn a_missing_file_or_heading_is_a_broken_link() {
 
 #[test]
 fn every_page_is_in_the_table_of_contents() -> Result<()> {
-    let readme = Page::read("README.md")?;
-    let listed: Vec<_> = readme.links.iter().filter_map(|link| Some(resolve(&readme.name, link)?.0)).collect();
+    let contents = Page::read("docs/SUMMARY.md")?;
+    let listed: Vec<_> = contents.links.iter().filter_map(|link| Some(resolve(&contents.name, link)?.0)).collect();
     let mut missing = files()?;
-    missing.retain(|name| name.starts_with("docs/") && !listed.contains(name));
-    ensure!(missing.is_empty(), "README.md does not link to {missing:?}");
+    missing.retain(|name| name.starts_with("docs/") && name.ends_with(".md"));
+    missing.retain(|name| *name != contents.name && !listed.contains(name));
+    ensure!(missing.is_empty(), "{} does not link to {missing:?}", contents.name);
     Ok(())
 }
 
