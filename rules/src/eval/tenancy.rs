@@ -2,9 +2,12 @@
 //!
 //! `prove::tenancy` has the same signs as formulas.
 
+use std::collections::BTreeSet;
+
 use crate::{
     eval::RuleSet,
     ir::{
+        diagnostic::Place,
         purpose::Purpose,
         snapshot::Snapshot,
         trace::ArmResult,
@@ -57,6 +60,18 @@ impl RuleSet {
             }
         }
         has_acted
+    }
+
+    /// Returns each `may_interrupt` and `may_retire` of the pack, as the arm's place, that verb and its reason.
+    #[must_use]
+    pub fn exemptions(&self) -> BTreeSet<(&Place, &'static str, &str)> {
+        let mut exemptions = BTreeSet::new();
+        for arm in &self.arms {
+            for (verb, reason) in [("may_interrupt", &arm.may_interrupt), ("may_retire", &arm.may_retire)] {
+                exemptions.extend(reason.as_deref().map(|reason| (&arm.place, verb, reason)));
+            }
+        }
+        exemptions
     }
 
     /// True if the arm with this number may interrupt tenants unasked.

@@ -53,10 +53,12 @@ impl Check {
     fn summary(&self, rules: &RuleSet, proofs: &Proofs, format: Format) -> Result<String, Failure> {
         let (states, arms, gates) = rules.size();
         let interlocks: Vec<_> = proofs.harms.iter().map(condition_as_json).collect();
+        let exemption_as_json = |(place, verb, reason)| json!({ "place": place, "verb": verb, "reason": reason });
+        let exemptions: Vec<_> = rules.exemptions().into_iter().map(exemption_as_json).collect();
         // Scripts read `interpreted`, the guards that are not compiled. A pack with such a guard does not load.
         let value = json!({
             "hash": rules.hash(), "states": states, "arms": arms, "gates": gates, "faults": [], "interpreted": [],
-            "invariants": proofs.own, "interlocks": interlocks, "warnings": proofs.warnings()
+            "invariants": proofs.own, "interlocks": interlocks, "exemptions": exemptions, "warnings": proofs.warnings()
         });
         format.answer(&value, |_| {
             let dir = self.pack.name().display();
@@ -74,6 +76,9 @@ impl Check {
             }
             let proved = proofs.harms.iter().filter(|proof| proof.is_proved()).count();
             lines.push(format!("{proved} of {} conditions of the interlocks are proved", proofs.harms.len()));
+            for (place, verb, reason) in rules.exemptions() {
+                lines.push(format!("  except for {place}, which says {verb}({reason:?})"));
+            }
             lines.extend(proofs.warnings().iter().map(|warning| format!("warning: {warning}")));
             lines.join("\n")
         })

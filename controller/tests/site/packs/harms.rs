@@ -71,6 +71,8 @@ async fn only_a_new_harm_refuses_a_pack() {
         ("rules check moved --baseline running --strict", 1, "own.rhai:2:"),
         ("rules check worse --baseline running", 1, "own.rhai:2:"),
         ("rules check declared --strict", 0, "no fault\n"),
+        ("rules check declared", 0, "are proved\n  except for own.rhai:1:"),
+        ("rules check declared -o json", 0, r#""reason": "a leak""#),
         ("rules apply wider --dry-run", 1, "refused: the pack violates 1 "),
         ("rules apply worse --yes --force", 1, "own.rhai:2:"),
         ("rules apply worse --yes --force --canary --selector name --for 1h", 1, "own.rhai:2:"),
