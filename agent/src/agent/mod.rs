@@ -209,7 +209,8 @@ impl Agent {
     pub async fn wait(&mut self, pass: Pass) {
         let (began, period) = (Instant::now(), self.settings.period.pass);
         let planned = self.planned_wait(pass);
-        let (mut due, mut is_woken) = (planned, false);
+        let mut due = planned;
+        let mut is_woken = false;
         loop {
             let event = tokio::select! {
                 biased;
@@ -365,7 +366,7 @@ impl Agent {
             findings.alert(Probe::NetworkConfig, None, Severity::Notice, message);
         }
         if let Some(ways) = self.desired.lost_ways() {
-            let message = format!("The templates lose permitted ways: {ways}");
+            let message = format!("The templates lose permitted paths: {ways}");
             findings.alert(Probe::NetworkConfig, Some("templates"), Severity::Notice, message);
         }
         self.was_settling = self.settings.probes(ProbeFamily::PostConfigCheck) && self.settles_in().is_some();

@@ -46,7 +46,7 @@ pub(crate) struct Render {
     /// Directory of templates; those that it lacks are the built-in ones.
     #[arg(long, value_name = "DIR")]
     templates: Option<PathBuf>,
-    /// Fail, instead of warning, if the templates lose a way that the response permits.
+    /// Fail, instead of warning, if the templates lose a network path that the response permits.
     #[arg(long)]
     strict: bool,
     /// Write the built-in templates to this directory, as a start for your own.
@@ -168,10 +168,10 @@ impl Render {
             (false, None) => bail!("no response is given"),
         };
         for way in &lost_ways {
-            eprintln!("warning: a permitted way is lost: {}", types::one_line(way));
+            eprintln!("warning: a permitted path is lost: {}", types::one_line(way));
         }
         if self.strict && !lost_ways.is_empty() {
-            bail!("a DPU takes these templates only with consent to the ways that they lose");
+            bail!("a DPU takes these templates only with consent to the paths that they lose");
         }
         Ok(files)
     }

@@ -133,7 +133,7 @@ impl Desired {
             true => "roll them out with --allow-losses".to_owned(),
             false => format!("create the file `{CONSENT_FILE}` in `templates.dir`, and restart the agent"),
         };
-        Err(format!("the new templates lose permitted ways (if that is meant, {how}): {}", summary(&target.lost_ways)))
+        Err(format!("the new templates lose permitted paths (if that is meant, {how}): {}", summary(&target.lost_ways)))
     }
 
     /// Sets the detected release of HBN, for which files are rendered from now on.

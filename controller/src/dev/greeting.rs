@@ -17,7 +17,7 @@ pub(super) fn greeting(hosts: usize, stuck: &str, directory: &Path, at: &Address
         format!("A development site with {hosts} simulated {noun} runs until Ctrl-C; its page is {page}. Try:"),
         format!("  {sitectl} host list"),
         format!("  {sitectl} host explain {stuck}    # why is it stuck?"),
-        format!("  {sitectl} instance create --host any --vpc {VPC} --name web"),
+        format!("  {sitectl} instance create web --host any --vpc {VPC}"),
         format!("  cat {}    # spare machines, firmware, faults", directory.join("README.txt").display()),
     ]
     .join("\n")

@@ -58,7 +58,7 @@ impl Repair {
     pub(crate) fn consequence(self) -> &'static str {
         match self {
             Self::Discard(consequence) => consequence,
-            Self::SetFlag => "the finding then counts as true",
+            Self::SetFlag => "the record then counts as true",
             Self::AssumeTenant => "an instance that may have had the host then counts as in use",
             Self::Doubt => "the host then waits for a report of its primary DPU",
             Self::EndInstallation => "nothing is installed until the tenant asks again",
@@ -183,7 +183,7 @@ impl<'a> Unreadable<'a> {
     /// Names the finding and its machine.
     pub(crate) fn name(&self) -> String {
         let machine = self.record.dpu(self.machine).map_or(&self.record.host.name, |dpu| &dpu.name);
-        format!("finding `{}` of {machine}", self.finding.name)
+        format!("record `{}` of {machine}", self.finding.name)
     }
 
     /// Tells an operator what cannot be read, the way out, and what follows from taking it.

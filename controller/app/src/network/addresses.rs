@@ -32,7 +32,7 @@ pub enum AddressError {
         prefix: IpNet,
     },
     /// The requested address is held.
-    #[error("address {0} is held already")]
+    #[error("address {0} is already allocated")]
     Held(IpAddr),
     /// A DPU has an interface in more networks than there are VLAN ids.
     #[error(transparent)]
@@ -197,7 +197,7 @@ mod tests {
         let usable = || Usable::Hosts { without: gateway_of(prefix).into_iter().collect() };
         for (wanted, answer) in [
             ("192.0.2.77", Ok(())),
-            ("192.0.2.77", Err("address 192.0.2.77 is held already")),
+            ("192.0.2.77", Err("address 192.0.2.77 is already allocated")),
             ("192.0.2.1", Err("address 192.0.2.1 cannot be given: it is not one for hosts in 192.0.2.0/24")),
             ("192.0.3.1", Err("address 192.0.3.1 cannot be given: it is not one for hosts in 192.0.2.0/24")),
         ] {

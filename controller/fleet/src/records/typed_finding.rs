@@ -44,7 +44,7 @@ pub struct Found<T> {
 
 /// A stored finding does not fit its type. The error leaves out the parser's message, which can quote a secret.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("the stored finding `{name}` cannot be read")]
+#[error("the stored record `{name}` cannot be read")]
 #[non_exhaustive]
 pub struct UnreadableFinding {
     /// The finding's name.

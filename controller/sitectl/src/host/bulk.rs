@@ -103,7 +103,7 @@ impl Plan {
         let text = types::read_document(file, MAX_FILE_BYTES).map_err(|error| error.to_string());
         text.and_then(|text| serde_json::from_str::<Self>(&text).map_err(|error| error.to_string()))
             .map(|plan| Self { is_from_file: true, ..plan })
-            .map_err(|fault| Failure::Usage(format!("cannot read the plan {}: {fault}", file.display())))
+            .map_err(|fault| Failure::Usage(format!("cannot read the saved selection {}: {fault}", file.display())))
     }
 
     pub(super) fn kind(&self) -> &str {

@@ -51,7 +51,7 @@ pub(crate) struct RequestArgs {
     /// Argument of the request
     #[arg(long = "argument", value_name = "NAME=VALUE", value_parser = pair)]
     arguments: Vec<(String, String)>,
-    /// All hosts that match, as in `host list`; `force_delete`, `decommission` and `reset` then need a plan
+    /// All hosts that match, as in `host list`; `force_delete`, `decommission` and `reset` then need a saved selection
     #[arg(long, value_parser = clap::builder::NonEmptyStringValueParser::new())]
     selector: Option<String>,
     /// Only shows which hosts would accept the request
@@ -97,13 +97,13 @@ impl RequestArgs {
                 .await
             }
             (Some(_), _, _, Some(_)) if !dry_run => {
-                usage("a plan is written with --dry-run, and then used without --selector")
+                usage("a saved selection is written with --dry-run, and then used without --selector")
             }
             (Some(selector), Some(kind), None, file) => {
                 let request = request(String::new(), kind);
                 if !dry_run && harm(&request).is_some_and(|harm| harm.needs_plan) {
                     return usage(&format!(
-                        "`{}` of several hosts needs a plan: add `--dry-run --plan FILE`, read the answer, and then \
+                        "`{}` of several hosts needs a saved selection: add `--dry-run --plan FILE`, read the answer, and then \
                          run `sitectl host request --plan FILE`",
                         request.kind
                     ));
@@ -118,7 +118,9 @@ impl RequestArgs {
                 true => Plan::read(&file)?.try_out(&mut controller, None, format).await,
                 false => Plan::read(&file)?.carry_out(&mut controller, consent, format).await,
             },
-            (None, _, _, Some(_)) => usage("a plan has its hosts, its request and the arguments: name none of them"),
+            (None, _, _, Some(_)) => {
+                usage("a saved selection has its hosts, its request and the arguments: name none of them")
+            }
             _ => usage("name a host or a --selector, and a request"),
         }
     }

@@ -246,7 +246,7 @@ impl Order {
         let needs_plan = harm(&request).is_some_and(|harm| harm.needs_plan);
         if !self.options.dry_run && (needs_plan || file.is_some()) {
             return Err(Failure::Usage(format!(
-                "first write a plan with `--dry-run --plan FILE`, read the answer, and then run \
+                "first write a saved selection with `--dry-run --plan FILE`, read the answer, and then run \
                  `sitectl host {} --plan FILE`",
                 self.verb
             )));
@@ -257,11 +257,17 @@ impl Order {
 
     async fn for_plan(&self, file: &Path, controller: Controller, format: Format) -> Result<String, Failure> {
         if self.options.withdraw || !self.arguments.is_empty() {
-            return Err(Failure::Usage("a plan has the options with which it was written: leave them out".to_owned()));
+            return Err(Failure::Usage(
+                "a saved selection has the options with which it was written: leave them out".to_owned(),
+            ));
         }
         let plan = Plan::read(file)?;
         if plan.kind() != self.kind.to_string() {
-            return Err(Failure::Usage(format!("the plan is for `{}`, not for `{}`", plan.kind(), self.kind)));
+            return Err(Failure::Usage(format!(
+                "the saved selection is for `{}`, not for `{}`",
+                plan.kind(),
+                self.kind
+            )));
         }
         self.follow(plan, None, controller, format).await
     }

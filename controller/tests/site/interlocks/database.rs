@@ -392,7 +392,7 @@ async fn the_address_of_a_lost_instance_goes_to_nobody_until_its_dpu_has_confirm
 
     let named = forge::InstanceInterfaceConfig { ip_address: Some("10.20.0.2".into()), ..interface(&vpc.prefixes[0]) };
     let refusal = site.allocate(allocation(2, vec![named.clone()])).await.unwrap_err();
-    assert!(refusal.message().contains("10.20.0.2 is held already"), "{refusal}");
+    assert!(refusal.message().contains("10.20.0.2 is already allocated"), "{refusal}");
     site.create_instance(2, &vpc).await;
     assert_eq!(address(2).await, "10.20.0.254");
 

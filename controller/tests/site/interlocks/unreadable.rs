@@ -50,7 +50,7 @@ async fn an_unreadable_tenancy_is_kept_and_its_repair_keeps_the_tenant() {
     let operator = Caller::new(Role::Operator, Some(Author { name: "ada".into(), ..Author::controller("a bad disk") }));
     site.app.operations().pass_interlock(&operator, &request).await.unwrap();
     let audit = site.operators.list_acts(Request::new(Default::default())).await.unwrap().into_inner().acts;
-    assert_eq!(audit[0].what, "set aside the unreadable finding `interlock.tenancy` of host-1");
+    assert_eq!(audit[0].what, "set aside the unreadable record `interlock.tenancy` of host-1");
     assert_eq!(site.raw_finding(&host(1), "unreadable.interlock.tenancy").await, json!(DAMAGED).to_string());
     assert_eq!(
         pass(&site, 1, "database").await.unwrap_err().code(),
