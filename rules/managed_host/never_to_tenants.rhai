@@ -1,5 +1,6 @@
 // What must never happen to a tenant is built in: `sitectl rules check` proves it for every pack, and the interlocks
-// hold it back at run time. docs/interlocks.md has the list. These functions are for a site's own `never` lines.
+// hold it back at run time. docs/reference/details-operation.md has the list.
+// These functions are for a site's own `never` lines.
 
 fn tenant_has_host(h) {
     h.instance.present && !h.instance.deletion_requested && !h.host.use_admin_network

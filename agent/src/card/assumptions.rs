@@ -1,4 +1,4 @@
-//! What the answers to the samples say about each key that `docs/isolation.md` assumes of HBN. Pure.
+//! What the answers to the samples say about each key that `docs/reference/details-site.md` assumes of HBN. Pure.
 
 use super::{
     offers::Answer,

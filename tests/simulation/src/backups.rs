@@ -108,7 +108,7 @@ impl Site {
         let stored = self.stored_instances();
         if let Some(careless) = &mut self.careless {
             careless.rentals.iter_mut().for_each(|(id, rental)| rental.is_forgotten = !stored.contains(id));
-            // docs/interlocks.md, "The budget": the count of interruptions goes back with the database.
+            // By docs/reference/details-operation.md, the count of interruptions goes back with the database.
             careless.renew_budget(self.setup.budget);
         }
         Ok(())

@@ -16,7 +16,7 @@ use crate::{bmc::Change, carelessness::Rental, site::Site, violation::Check};
 /// The longest boot of a DPU.
 const DPU_BOOT: Duration = Duration::from_secs(150);
 
-/// Interruptions that can come before a requested restart without counting, as docs/interlocks.md says.
+/// Interruptions that can come before a requested restart without counting, as docs/reference/details-operation.md says.
 const BEFORE_A_RESTART: u8 = 2;
 
 impl Site {
@@ -217,7 +217,7 @@ impl Site {
                 self.violation_on(at, Check::Harm, &format!("{} is wiped while it has a tenant", host.name));
             }
         }
-        // An operator can have a free host erased: by a rule (docs/interlocks.md, "What rules still decide"), or by
+        // An operator can have a free host erased: by a rule (docs/interlocks.md, "What interlocks do not catch"), or by
         // accepting its DPU (docs/recovery.md).
         let may_be_by_rule = self.setup.has_own_rules || self.has_edited_rules() || self.is_misled(at);
         let is_ordered = may_be_by_rule || self.world.recovery.accepted_hosts.contains(&at);

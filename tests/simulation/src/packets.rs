@@ -1,5 +1,5 @@
 //! What the access lists of a port do with an IPv4 packet. They are read from NVUE's tree, without any code of the
-//! product. As docs/isolation.md assumes of HBN, lists count in the order of their names, and the first match decides.
+//! product. As docs/reference/details-site.md assumes of HBN, lists count in the order of their names, and the first match decides.
 
 use std::{fmt, net::IpAddr, ops::RangeInclusive};
 

@@ -31,7 +31,7 @@ pub(crate) const DHCP_FILE: &str = "kea.conf";
 
 /// A build that crashes ends with this code.
 const PANIC: u8 = 101;
-/// By docs/rollouts.md, a build is given up after three starts. This is well beyond that.
+/// By the manual, a build is given up after three starts. This is well beyond that.
 const MAX_CRASHES: u32 = 10;
 
 enum Stage {

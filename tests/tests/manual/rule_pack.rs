@@ -122,7 +122,7 @@ fn the_reference_of_actions_is_current() -> Result<()> {
         What an arm can name in [`.does(…)`](../rule-language.md#arms). `sitectl rules actions` prints the same list. An\n\
         argument with `?` is optional. An action of a service becomes a [work order](../work-orders.md).\n\
         [Interlocks](../interlocks.md) go by its impact on a tenant. *Harmless* means that it neither interrupts nor destroys:\n\
-        some such actions [are held too](../interlocks.md#what-counts-as-harm), such as unlocking a host in use.\n"
+        some such actions [are held too](details-operation.md#what-counts-as-harm), such as unlocking a host in use.\n"
         .to_owned();
     page += &header(&["Action", "Done by", "Impact", "Time limit", "Arguments", "Facts that are unknown afterwards"]);
     for action in controller::action_dictionary() {

@@ -170,7 +170,7 @@ fn the_reference_of_the_controllers_settings_is_current() -> Result<()> {
     // This default depends on the machine, so the reference has that of two cores.
     least.notifications.per_second = 500;
     let head = "# Controller settings\n\n\
-        A TOML file, such as [the example](../../controller/site-controller.example.toml). Relative paths start from its\n\
+        A TOML file, such as `controller/site-controller.example.toml`. Relative paths start from its\n\
         directory, and unknown keys are refused. `site-controller --config FILE check-config` checks it.\n";
     let dhcp = least.management_dhcp.clone().unwrap_or_default();
     // `[boot]` needs `external_dpu_install` or `[dpu_install]`.
@@ -183,7 +183,7 @@ fn the_reference_of_the_agents_settings_is_current() -> Result<()> {
     let least = format!("controller = 'http://c'\nmachine_id = '{}'", testbed::dpu_id(1, 0));
     let least = agent::Settings::parse(&least).map_err(anyhow::Error::msg)?;
     let head = "# Agent settings\n\n\
-        A TOML file, by default `/etc/dpu-agent/config.toml`, such as [the example](../../agent/config.example.toml).\n\
+        A TOML file, by default `/etc/dpu-agent/config.toml`, such as `agent/config.example.toml`.\n\
         Unknown keys are refused. `dpu-agent check` checks it, and the files and programs that it names.\n";
     reference_is_current("agent-settings.md", head, "agent/src/config", format!("{least:?}"), "Settings")
 }

@@ -1,6 +1,6 @@
 //! Runs the `console` blocks of the README and of the pages in `docs/`, each page against a new `site-controller dev`.
 //!
-//! A command that needs a real site belongs in an `sh` block. `MANUAL_PAGE=power-cycle` runs only that page.
+//! A command that needs a real site belongs in an `sh` block. `MANUAL_PAGE=firmware` runs only that page.
 
 use std::process::Stdio;
 

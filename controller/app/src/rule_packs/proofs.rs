@@ -13,7 +13,7 @@ use super::{
 /// only as texts, so clients know it by these words.
 pub const NO_LONGER_PROVED: &str = "NO LONGER PROVED";
 
-const UNDECIDED_HINT: &str = "docs/invariants.md says what a proof can decide";
+const UNDECIDED_HINT: &str = "docs/reference/details-rules.md says what a proof can decide";
 
 /// The verdicts on a pack's invariants and on the interlocks' conditions.
 #[derive(Debug, Clone, Default)]

@@ -5,22 +5,22 @@
 other_formats: [group.rs, firmware.rs]
 about: |
   A YAML file that describes a site's networks and hosts. `site_file` in the [controller's settings](controller-settings.md)
-  names it, `sitectl init` writes one to start from, and [site.example.yaml](../../controller/site.example.yaml) is a full
+  names it, `sitectl init` writes one to start from, and `controller/site.example.yaml` is a full
   example. [File formats](../file-formats.md) lists the accepted spellings of addresses and other values.
 
   The controller reads the file when it starts. A file with errors is not used at all, and each error is reported with its
   line; `site-controller check-config` finds them beforehand. Hosts that you remove from the file stay in the site. A change
   of `network` is [rolled out in stages](../rollouts.md). The file has at most 64 MiB;
-  [add further hosts](../add-a-server.md) with `sitectl host create`.
+  [add further hosts](../add-hosts.md) with `sitectl host create`.
 
   ## Values that cannot work
 
   The start and `check-config` refuse these as `network.FIELD: cause`. Values that a site had stored before it was upgraded
   only cause a warning.
 
-  - Pools or route servers in [special-purpose ranges](../vpcs.md#limits), and IPv6 route servers. The same holds for
+  - Pools or route servers in [special-purpose ranges](details-tenants.md#prefixes-that-a-vpc-cannot-have), and IPv6 route servers. The same holds for
     `bridge_prefix`, which may be link-local.
-  - An address, prefix or number that [has another holder](../claims.md), such as a server within a pool or a VPC, or an
+  - An address, prefix or number that [has another holder](../plan.md#who-owns-an-address), such as a server within a pool or a VPC, or an
     anycast prefix that contains a service.
   - The reserved AS numbers 23456, 65535 and 4294967295, also within `asn_pool`. `asn` or `tenant_host_asn` within `asn_pool`,
     and `tenant_host_asn` equal to `asn`.
@@ -43,7 +43,7 @@ sections:
   - [validation, list, "`disks` alone", "Up to 64 [tests](#validation)."]
 - title: network
   at: [network]
-  about: "[What the switches must provide](../switches.md) describes the other side of these settings."
+  about: "[What the switches must provide](../plan.md) describes the other side of these settings."
   keys:
   - [asn, AS number, required, "BGP AS number of the DPUs."]
   - [datacenter_asn, AS number, "`0`", "Left half of the route targets of routed VPCs."]
@@ -59,10 +59,10 @@ sections:
   - [vpc_isolation, "`mutual`, `open`", "`mutual`", "Whether VPCs are isolated from each other."]
   - [virtualization, "`etv`, `fnn`", "`etv`", "Type of the admin network, and of VPCs that name none: bridged (`etv`) or routed (`fnn`)."]
   - [min_dpu_functioning_links, integer, "the agent's", "Uplinks that a DPU needs; see [BgpPeeringTor](../alerts.md#bgppeeringtor)."]
-  - [nameservers, list of addresses, "", "Up to 8 [name servers](../site-servers.md) for hosts, BMCs and DPUs. They are added to `services`."]
+  - [nameservers, list of addresses, "", "Up to 8 [name servers](../rollouts.md#change-dns-or-ntp-servers) for hosts, BMCs and DPUs. They are added to `services`."]
   - [ntp_servers, list of addresses, "", "Up to 8 time servers, in the same way."]
-  - [controller_address, address, "", "[The controller's address](../site-servers.md#move-the-controller). The word `controller_address` stands for it in `controllers`, in `services` and in the controller's `[boot]`."]
-  - [controllers, list of URLs, "each DPU's `controller`", "[Where DPUs call the controller](../site-servers.md#move-the-controller) and its standbys."]
+  - [controller_address, address, "", "[The controller's address](../rollouts.md#move-the-controller). The word `controller_address` stands for it in `controllers`, in `services` and in the controller's `[boot]`."]
+  - [controllers, list of URLs, "each DPU's `controller`", "[Where DPUs call the controller](../rollouts.md#move-the-controller) and its standbys."]
   - [public_pools, lists of IPv4 prefixes by name, "", "Where tenants take [public addresses](../public-addresses.md) from. The site's border has to route them."]
   - [dhcp_servers, list of addresses, "", "DHCP servers of the site, for agents that relay."]
   - [boot_url, URL, "the agent's", "What hosts boot from, by DHCP. At most 255 bytes."]
@@ -76,11 +76,11 @@ sections:
   at: [network.safeguards]
   about: The defaults are those of a site that was created with `init` or `--new-site`. On a site from before 0.4.0, what is not set is off.
   keys:
-  - [require_dpu_policy, truth value, "`true`", "A DPU whose [policy file](../dpu.md#what-the-agent-does-besides-nvues-file) is not installed gets no tenant."]
+  - [require_dpu_policy, truth value, "`true`", "A DPU whose [policy file](details-site.md#the-policy-file-and-other-changes-on-a-dpu) is not installed gets no tenant."]
   - [password_on_all_dpus, truth value, "`true`", "DPUs use `fnn.leaf_session_password` also while their hosts' networks are bridged."]
   - [max_group_rules, 1 to 1000000, "`3200`", "Most rules of security groups on a DPU. A group counts once for each port that has it."]
   - [max_host_routes, 1 to 1000000, "`256`", "A host that announces more routes of one family loses its BGP session, and can open it again within a minute."]
-  - [automatic_walls, truth value, "`true` with `services`", "The controller rolls out [walls](../claims.md#walls) round the site's machines by itself. Off on a site from before 0.5.0."]
+  - [automatic_walls, truth value, "`true` with `services`", "The controller rolls out [walls](../plan.md#walls) round the site's machines by itself. Off on a site from before 0.5.0."]
 - title: network.admin
   at: [network.admin]
   about: "The network of hosts without a tenant. With `virtualization: fnn`, it needs `vni`, `vpc_vni` and `svi`."
@@ -101,7 +101,7 @@ sections:
   - [ports, ports, all, "For example `53` or `80-90`."]
 - title: network.policy_overrides
   at: ["network.policy_overrides[]"]
-  about: Rules that come before those of [security groups](../security-groups.md), which have the same keys.
+  about: Rules that come before those of [security groups](../networks.md#security-groups), which have the same keys.
   keys:
   - [direction, "`ingress`, `egress`", required, "Seen from the instance."]
   - [action, "`permit`, `deny`", required, "The first rule that matches decides."]
@@ -161,7 +161,7 @@ sections:
   about: Every name, machine id, MAC address and BMC belongs to one machine only. Another port or scheme does not make another BMC.
   keys:
   - [name, DNS label, "required with `machine_id`, else the serial", "The host's name in commands and in the web UI."]
-  - [machine_id, "[machine id](../add-a-server.md#machine-ids)", derived, "Its sixth character is `h`. Without it, the host is [expected](../add-a-server.md): it is added once its BMCs are found, and needs only `serial`, `bmc.mac` or `bmc.url`."]
+  - [machine_id, "[machine id](details-hosts.md#machine-ids)", derived, "Its sixth character is `h`. Without it, the host is [expected](../add-hosts.md): it is added once its BMCs are found, and needs only `serial`, `bmc.mac` or `bmc.url`."]
   - [serial, text, "", "Serial number or service tag."]
   - [dpu_bmc, mapping, "", "For an expected host: the [credentials](#bmc-credentials) of its DPUs' BMCs."]
   - [mac, MAC address, "", "The port that the host boots from."]
@@ -170,7 +170,7 @@ sections:
   - [dpus, list, "", "Up to 16 [DPUs](#hostsdpus), the primary one first. Those of an expected host are found; `[]` says that it has none."]
   - [rack, text, "", "Health reports on the rack count for the host."]
   - [instance_type, text, "", "The kind of machine, as tenants ask for it."]
-  - [labels, mapping, "", "[Labels](../find-hosts.md#labels-and-selectors) for selectors and rules."]
+  - [labels, mapping, "", "[Labels](../commands.md#labels-and-selectors) for selectors and rules."]
   - [sku, name, "the first that matches", "The host's [SKU](#skus). It is stored as the label `sku`."]
   - [initial_state, state, "the rules' first state", "`Ready` for a host that another system has prepared."]
 - title: hosts.dpus
@@ -178,7 +178,7 @@ sections:
   about: The host boots over the first one, its primary DPU.
   keys:
   - [name, DNS label, "`HOST-dpu0`, …", "The DPU's name in commands and in the web UI."]
-  - [machine_id, "[machine id](../add-a-server.md#machine-ids)", "from `serial`", "Its sixth character is `d`. The agent's `machine_id` has to be the same."]
+  - [machine_id, "[machine id](details-hosts.md#machine-ids)", "from `serial`", "Its sixth character is `d`. The agent's `machine_id` has to be the same."]
   - [serial, text, "", "Serial number."]
   - [bmc, mapping, "", "The DPU's [BMC](#bmcs)."]
   - [oob_mac, MAC address, "", "The DPU's out-of-band port. Decommissioning needs it."]
@@ -194,7 +194,7 @@ sections:
   - [never_lock, boolean, "`false`", "The host is never locked down."]
 - title: BMC credentials
   at: [bmc, "hosts[].bmc", "hosts[].dpu_bmc", "hosts[].dpus[].bmc"]
-  about: Give the password in one way only. [BMC credentials](../bmc-credentials.md) has the details.
+  about: Give the password in one way only. [BMC credentials](../bmcs.md) has the details.
   keys:
   - [username, text, "", "The BMC's user."]
   - [password, text, "", "The password itself."]
@@ -209,7 +209,7 @@ sections:
   - [waive, list, "", "The [openings](../infiniband.md#an-open-fabric) that the site accepts."]
 - title: skus
   at: ["skus[]"]
-  about: What [hosts should be built of](../hardware.md#check-hosts-against-skus). What a SKU leaves out is not compared.
+  about: What [hosts should be built of](../add-hosts.md#check-hosts-against-skus). What a SKU leaves out is not compared.
   keys:
   - [name, text, required, "1 to 63 letters, digits, `-`, `_`, `.` or `/`."]
   - [model, text, "", "Words that the system's model has to contain."]
@@ -246,7 +246,7 @@ sections:
   - [programs, list, "", "The digests that may be in PCRs 2 and 4, in any order. The served files need none."]
 - title: validation
   at: ["validation[]"]
-  about: The [tests of a host](../validation.md), in their order. Each has `test` or `program`.
+  about: The [tests of a host](../health.md#test-hosts-before-they-are-rented), in their order. Each has `test` or `program`.
   keys:
   - [test, text, "", "`disks`, `pcie` or `memory`."]
   - [program, path, "", "A program below `boot.directory`, or a `.tar` or `.tar.gz` with one named `run`."]

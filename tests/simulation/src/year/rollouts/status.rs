@@ -15,7 +15,7 @@ use crate::{
     },
 };
 
-/// By docs/rollouts.md, a missing confirmation counts after four minutes.
+/// By the manual, a missing confirmation counts after four minutes.
 const CONFIRMATION_GRACE: Duration = Duration::from_secs(4 * 60);
 /// The manual gives a stage those four minutes, and one in which to stay good. The judge allows three times that.
 const STAGE_GRACE: Duration = Duration::from_secs(15 * 60);

@@ -12,7 +12,7 @@ const FLAP: Duration = Duration::from_secs(40);
 const HBN_START: Duration = Duration::from_secs(60);
 /// A trouble still explains a DPU's lag this long after its end: that is the agent's longest backoff and two passes.
 const AFTERMATH: Duration = Duration::from_secs(180);
-/// By docs/rollouts.md, a silent build gives way after three minutes. Each restart begins them anew.
+/// By the manual, a silent build gives way after three minutes. Each restart begins them anew.
 const SILENT_BUILD_GRACE: Duration = Duration::from_secs(15 * 60);
 
 /// Returns the index of the first or the last DPU of the host with this number.

@@ -62,7 +62,7 @@ impl<'a> Flow<'a> {
         from.tenant != to.tenant || (from.vpc != to.vpc && !tenants.are_peers(&from.tenant, &from.vpc, &to.vpc))
     }
 
-    /// Whether the tenants have asked for it to pass, as docs/networks.md explain their requests.
+    /// Whether the tenants have asked for it to pass, as docs/networks.md explains their requests.
     pub(super) fn is_wanted(&self, tenants: &Tenants) -> bool {
         !self.crosses_vpcs(tenants)
             && self.is_wanted_by(tenants, self.from, "egress")
