@@ -12,7 +12,7 @@ function load(folder, prefix) {
 globalThis.window = { search: {} };
 globalThis.elasticlunr = load(".", "elasticlunr");
 load(".", "searchindex");
-load("theme", "phrases");
+load("theme", "ranking");
 const index = elasticlunr.Index.load(window.search.index);
 
 for (const [query, page] of [

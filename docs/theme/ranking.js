@@ -1,15 +1,18 @@
-// mdBook's search weighs single words, so it finds long pages before the one that quotes a pasted message. This script
-// puts the sections first that share the longest phrase with the query. The other results keep their order.
+// mdBook's search adds up single words, so it finds the long tables of the reference before the page of a task. This script
+// puts the sections first that share the longest phrase with the query, such as a pasted message. Among the others, it
+// prefers short sections, and those outside the reference.
 "use strict";
 
-/** @typedef {{ ref: string, doc: { body: string } }} Result */
+/** @typedef {{ ref: string, score: number, doc: { body: string } }} Result */
 /** @typedef {(query: string, options: object) => Result[]} Search */
 
 {
-    // Shorter phrases, such as "is not in the", stand on every page.
+    // Short phrases, such as "an instance and", stand on many pages, so they count only if they are half of the query.
     const MIN_WORDS = 3;
-    const MIN_LETTERS = 15;
+    const LETTERS_OF_LONG_PHRASE = 22;
     const MAX_QUERY_WORDS = 60;
+    const LETTERS_OF_LONG_SECTION = 2000;
+    const WEIGHT_OF_REFERENCE = 0.6;
 
     /** @type {(text: string) => string[]} */
     const wordsOf = (text) => text.toLowerCase().match(/\w+/g) ?? [];
@@ -31,6 +34,13 @@
         return longest;
     };
 
+    /** @type {(result: Result) => number} */
+    const weighted = ({ ref, score, doc }) => {
+        const isReference = Reflect.get(window, "search").doc_urls[ref].startsWith("reference/");
+        const weight = isReference ? WEIGHT_OF_REFERENCE : 1;
+        return (score * weight) / Math.sqrt(Math.max(1, doc.body.length / LETTERS_OF_LONG_SECTION));
+    };
+
     /** @type {{ search: Search }} */
     const index = Reflect.get(globalThis, "elasticlunr").Index.prototype;
     const searchWords = index.search;
@@ -38,8 +48,10 @@
     index.search = function (query, options) {
         const words = wordsOf(query).slice(0, MAX_QUERY_WORDS);
         const results = searchWords.call(this, query, options);
+        results.sort((one, other) => weighted(other) - weighted(one));
         const measured = results.map((result) => ({ result, length: longestPhrase(words, result.doc.body) }));
-        const quoting = measured.filter(({ length }) => length >= MIN_LETTERS);
+        const minLetters = Math.min(LETTERS_OF_LONG_PHRASE, query.length / 2);
+        const quoting = measured.filter(({ length }) => length >= minLetters);
         // Sections are numbered in the book's order, in which the pages of tasks come before the reference.
         quoting.sort((one, other) => other.length - one.length || Number(one.result.ref) - Number(other.result.ref));
         return [...new Set([...quoting.map(({ result }) => result), ...results])];
