@@ -20,7 +20,7 @@ about: |
 
   - Pools or route servers in [special-purpose ranges](details-tenants.md#prefixes-that-a-vpc-cannot-have), and IPv6 route servers. The same holds for
     `bridge_prefix`, which may be link-local.
-  - An address, prefix or number that [has another holder](../plan.md#who-owns-an-address), such as a server within a pool or a VPC, or an
+  - An address, prefix or number that [has another owner](../plan.md#who-owns-an-address), such as a server within a pool or a VPC, or an
     anycast prefix that contains a service.
   - The reserved AS numbers 23456, 65535 and 4294967295, also within `asn_pool`. `asn` or `tenant_host_asn` within `asn_pool`,
     and `tenant_host_asn` equal to `asn`.
