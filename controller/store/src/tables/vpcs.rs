@@ -11,6 +11,11 @@ use crate::{
     writer::Tx,
 };
 
+/// With an inner join, SQLite would go through all VNIs of the site to find the prefixes of one VPC.
+const PREFIXES: &str = "SELECT vpc_prefixes.*, v.number AS vni, l.number AS vlan FROM vpc_prefixes \
+    LEFT JOIN pool_numbers v ON v.pool = 'vni' AND v.owner = vpc_prefixes.id \
+    LEFT JOIN pool_numbers l ON l.pool = 'vlan' AND l.owner = vpc_prefixes.id";
+
 static ADD_HOLDER: BatchStatement = BatchStatement {
     text: "INSERT INTO vpc_holders (owner, vpc_id) SELECT * FROM $rows WHERE TRUE ON CONFLICT DO NOTHING",
     doing: "recording who may use a VPC",
@@ -115,15 +120,12 @@ impl Tx {
         );
         let mut vpcs = rows.await?.iter().map(|row| read_vpc(&Row(row))).collect::<Result<Vec<_>>>()?;
         let by_id: HashMap<VpcId, usize> = vpcs.iter().enumerate().map(|(place, vpc)| (vpc.id, place)).collect();
-        let prefixes = self.rows_of_vpcs(
-            "SELECT vpc_prefixes.*, v.number AS vni, l.number AS vlan FROM vpc_prefixes \
-             JOIN pool_numbers v ON v.pool = 'vni' AND v.owner = vpc_prefixes.id \
-             LEFT JOIN pool_numbers l ON l.pool = 'vlan' AND l.owner = vpc_prefixes.id",
-            ("vpc_prefixes.vpc_id", "vpc_prefixes.prefix"),
-            only,
-        );
+        let prefixes = self.rows_of_vpcs(PREFIXES, ("vpc_prefixes.vpc_id", "vpc_prefixes.prefix"), only);
         for row in &prefixes.await? {
             let row = Row(row);
+            if row.int_if_any("vni")?.is_none() {
+                continue;
+            }
             if let Some(vpc) = by_id.get(&row.parsed("vpc_id")?).and_then(|place| vpcs.get_mut(*place)) {
                 vpc.prefixes.push(VpcPrefix {
                     id: row.parsed("id")?,
@@ -264,4 +266,21 @@ fn read_vpc(row: &Row<'_>) -> Result<Vpc> {
         peers: Vec::new(),
         created_at: row.timestamp("created_at")?,
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::writer::Store;
+
+    #[tokio::test]
+    async fn the_prefixes_of_a_vpc_are_found_by_its_id() {
+        let dir = tempfile::tempdir().unwrap();
+        let store = Store::open(&format!("sqlite:{}", dir.path().join("site.db").display())).await.unwrap();
+        let mut tx = store.write().await.unwrap();
+        let query = format!("EXPLAIN QUERY PLAN {PREFIXES} WHERE vpc_prefixes.vpc_id IN ('a') ORDER BY prefix");
+        let steps = sqlx::query(AssertSqlSafe(query)).fetch_all(&mut *tx.inner).await.unwrap();
+        let first_step = Row(&steps[0]).text("detail").unwrap();
+        assert!(first_step.contains("vpc_prefixes_by_vpc"), "{first_step}");
+    }
 }
