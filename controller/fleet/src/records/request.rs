@@ -88,4 +88,12 @@ impl Request {
     pub fn is_approved(&self) -> bool {
         self.argument("approved") == Some("true")
     }
+
+    /// Returns the same request, which has to be approved again.
+    #[must_use]
+    pub fn without_approval(&self) -> Self {
+        let mut request = self.clone();
+        request.arguments.remove("approved");
+        request
+    }
 }

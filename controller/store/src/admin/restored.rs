@@ -97,9 +97,9 @@ impl Tx {
     async fn withdraw_restored_approvals(&mut self) -> Result<()> {
         for kind in [RequestKind::HostReprovision, RequestKind::DpuReprovision] {
             for host in self.hosts_with_request(kind).await? {
-                let Some(mut update) = self.host_record(&host).await?.request(kind).cloned() else { continue };
-                if update.arguments.remove("approved").is_some() {
-                    self.put_request(&host, &update).await?;
+                let record = self.host_record(&host).await?;
+                if let Some(update) = record.request(kind).filter(|update| update.is_approved()) {
+                    self.put_request(&host, &update.without_approval()).await?;
                 }
             }
         }

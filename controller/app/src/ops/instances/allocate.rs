@@ -402,9 +402,7 @@ async fn store_new_instance(
     tx.add_instance(instance).await?;
     // An update that was approved before this tenant came has to wait for a new approval.
     for update in record.due_updates().filter(|update| update.is_approved()) {
-        let mut unapproved = update.clone();
-        unapproved.arguments.remove("approved");
-        tx.put_request(&instance.host, &unapproved).await?;
+        tx.put_request(&instance.host, &update.without_approval()).await?;
     }
     if let Some(installation) = installation {
         tx.put_finding(&instance.host, &installation.finding(now)).await?;
