@@ -30,6 +30,5 @@ mod views;
 mod walks;
 mod windows;
 
-/// These tests spend much of their time allocating.
-#[global_allocator]
-static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+// These tests spend much of their time allocating. Linking mimalloc replaces `malloc`.
+use mimalloc as _;

@@ -24,6 +24,5 @@ mod site_rollout;
 mod site_rules;
 mod soak;
 
-/// These tests spend much of their time allocating.
-#[global_allocator]
-static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+// These tests spend much of their time allocating. Linking mimalloc replaces `malloc`.
+use mimalloc as _;

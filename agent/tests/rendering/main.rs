@@ -17,6 +17,5 @@ mod responses;
 mod vpc_dns;
 mod ways;
 
-/// These tests spend much of their time allocating.
-#[global_allocator]
-static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+// These tests spend much of their time allocating. Linking mimalloc replaces `malloc`.
+use mimalloc as _;

@@ -45,6 +45,5 @@ mod store;
 mod tenants;
 mod ui;
 
-/// These tests spend much of their time allocating.
-#[global_allocator]
-static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+// These tests spend much of their time allocating. Linking mimalloc replaces `malloc`.
+use mimalloc as _;

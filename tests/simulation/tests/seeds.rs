@@ -2,9 +2,8 @@
 
 use simulation::Plan;
 
-/// These tests spend much of their time allocating.
-#[global_allocator]
-static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+// These tests spend much of their time allocating. Linking mimalloc replaces `malloc`.
+use mimalloc as _;
 
 fn breaks_nothing(plan: &Plan) {
     let outcome = plan.simulate();

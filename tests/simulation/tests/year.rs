@@ -5,9 +5,8 @@ use std::{fs, time::Duration};
 use anyhow::Result;
 use simulation::{Course, YearOutcome, YearPlan};
 
-/// These tests spend much of their time allocating.
-#[global_allocator]
-static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+// These tests spend much of their time allocating. Linking mimalloc replaces `malloc`.
+use mimalloc as _;
 
 /// The classifications of the shipped alert `Leak`.
 const WITHHOLDING: &str = r#"["Hardware", "Leak", "PreventAllocations"]"#;

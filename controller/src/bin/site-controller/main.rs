@@ -17,8 +17,8 @@ use tokio::{
     signal::unix::{SignalKind, signal},
 };
 
-#[global_allocator]
-static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+// This program spends much of its time allocating. Linking mimalloc replaces `malloc`.
+use mimalloc as _;
 
 /// Runs a site: serves DPUs and tenants, and moves hosts through their lifecycle by rules.
 #[derive(Debug, Parser)]

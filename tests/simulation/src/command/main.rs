@@ -8,8 +8,8 @@ use std::process::ExitCode;
 
 use clap::Parser as _;
 
-#[global_allocator]
-static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+// This program spends much of its time allocating. Linking mimalloc replaces `malloc`.
+use mimalloc as _;
 
 fn main() -> ExitCode {
     let arguments = arguments::Arguments::parse();
