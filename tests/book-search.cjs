@@ -19,6 +19,8 @@ for (const [query, page] of [
     ["sn7: it has refused the credentials: check the listed user and password", "add-hosts.html"],
     ["sitectl: this opens paths that are closed; agree with --allow-openings", "rollouts.html"],
     ["instance `mail` is protected: first set its `protected` to false", "instances.html"],
+    ["sitectl: VPC `blue` is used by instance `web-2`", "networks.html"],
+    ["counterexample", "invariants.html"],
     ["BgpPeeringTor", "alerts.html"],
 ]) {
     const [first] = index.search(query, window.search.search_options);
