@@ -32,7 +32,8 @@ pub fn in_guest(test: impl FnOnce()) {
     let programs = programs.canonicalize().expect("the directory of the programs");
     let (program, thread) = (env::current_exe().expect("this program"), thread::current());
     let name = thread.name().expect("the name of the test");
-    let directory = tempfile::tempdir().expect("a directory");
+    // The guest has a `/dev` of its own, so it would not see a directory in `/dev/shm`.
+    let directory = tempfile::tempdir_in("/tmp").expect("a directory in /tmp");
     let init = directory.path().join("init");
     let script = format!(
         "#!/bin/sh\nexport {IN_GUEST}=1 SITE_BIN_DIR='{}'\n{}\n'{}' --include-ignored --nocapture --exact '{name}' 2>&1\n\

@@ -85,8 +85,7 @@ impl Postgres {
 
     /// Has a program make the cluster, and starts its server.
     fn start_from(maker: &str, arguments: &[&str]) -> Self {
-        let directory =
-            tempfile::Builder::new().prefix("real-postgres").tempdir_in("/tmp").expect("a directory in /tmp");
+        let directory = tempfile::Builder::new().prefix("real-postgres").tempdir_in(place()).expect("a directory");
         std::fs::set_permissions(directory.path(), std::fs::Permissions::from_mode(0o755)).expect("permissions");
         let data = directory.path().join("data");
         std::fs::create_dir(&data).expect("a directory");
@@ -212,6 +211,13 @@ impl Drop for Postgres {
         must_find_nothing(|| self.stop_and_search());
         self.pause();
     }
+}
+
+/// Returns the temporary directory, or `/tmp` if the server's user may be unable to enter that.
+fn place() -> PathBuf {
+    let temporary = std::env::temp_dir();
+    let is_open = |path: &Path| path.metadata().is_ok_and(|metadata| metadata.permissions().mode() & 0o001 != 0);
+    if temporary.ancestors().all(is_open) { temporary } else { PathBuf::from("/tmp") }
 }
 
 fn program(name: &str) -> PathBuf {
