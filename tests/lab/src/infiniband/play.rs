@@ -221,8 +221,11 @@ impl Lab {
                 fs::remove_file(self.site.file("deaf"))?;
             }
             Step::RestartOpenSm => {
+                // Once the agent has reported that the subnet manager is gone, the site refuses the change.
+                self.site.agent.signal("STOP")?;
                 self.site.subnet.stop_manager()?;
                 self.change_partition(host)?;
+                self.site.agent.signal("CONT")?;
                 self.site.until_said(&explain, "the subnet manager")?;
                 ensure!(
                     self.site.json(&show)?["state"] == "configuring",
