@@ -22,6 +22,7 @@ for (const [query, page] of [
     ["sitectl: VPC `blue` is used by instance `web-2`", "networks.html"],
     ["counterexample", "invariants.html"],
     ["BgpPeeringTor", "alerts.html"],
+    ["`BgpPeeringTor`", "alerts.html"],
 ]) {
     const [first] = index.search(query, window.search.search_options);
     assert.strictEqual(window.search.doc_urls[first.ref].split("#")[0], page, query);

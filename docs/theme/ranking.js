@@ -53,7 +53,7 @@
         // The manual quotes a message without the program's name, and without the names of the reader's own things.
         const quotable = query.replace(/^sitectl: |`[^`]*`/g, "");
         const minLetters = Math.min(LETTERS_OF_LONG_PHRASE, quotable.length / 2);
-        const quoting = measured.filter(({ length }) => length >= minLetters);
+        const quoting = measured.filter(({ length }) => length > 0 && length >= minLetters);
         // Sections are numbered in the book's order, in which the pages of tasks come before the reference.
         quoting.sort((one, other) => other.length - one.length || Number(one.result.ref) - Number(other.result.ref));
         return [...new Set([...quoting.map(({ result }) => result), ...results])];
