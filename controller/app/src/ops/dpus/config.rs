@@ -63,8 +63,13 @@ impl Operations {
             && let Some(found) = poll.running.never_assigned(&self.store, dpu, record, Timestamp::now())
         {
             let mut tx = self.begin_even_if_paused(caller).await?;
-            fence(&mut tx, dpu, &found, record, &self.queries).await?;
-            tx.commit().await?;
+            // An operator may have accepted the DPU while this poll waited for the database. The poll is refused even then,
+            // because its record is from before that.
+            let current = tx.host_record(&dpu.host).await?;
+            if poll.running.never_assigned(&self.store, dpu, &current, found.since).is_some() {
+                fence(&mut tx, dpu, &found, &current, &self.queries).await?;
+                tx.commit().await?;
+            }
             held = Some(found);
         }
         if let Some(held) = held.filter(|_| !is_quarantine_for_fenced(record)) {

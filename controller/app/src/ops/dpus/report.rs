@@ -57,8 +57,8 @@ const MAX_QUEUED_WRITERS: usize = 500;
 struct News {
     observation: Observation,
     health: HealthReport,
-    /// The DPU runs these versions, which the database has never assigned.
-    ahead: Option<HeldVersions>,
+    /// By the cache, the DPU runs versions that the database has never assigned.
+    is_ahead: bool,
     /// The report confirms the end of these routes.
     ended_routes: Vec<Arc<FormerRoute>>,
 }
@@ -97,8 +97,8 @@ impl Operations {
             return Ok(());
         }
 
-        let ahead = runs.never_assigned(&self.store, dpu, record, now).or_else(|| fence_without_alert(record, dpu));
-        let is_fenced = ahead.is_some() || record.numbers_of(&dpu.id).held.is_some();
+        let is_ahead = self.versions_ahead(record, dpu, &observation).is_some();
+        let is_fenced = is_ahead || record.numbers_of(&dpu.id).held.is_some();
         reported_use.note(&self.store, record, dpu, is_fenced).await?;
         if is_fenced {
             Box::pin(self.keep_reported_addresses(&dpu.id)).await?;
@@ -110,7 +110,7 @@ impl Operations {
         }
         let is_repeated = record.observations.get(&dpu.id).is_some_and(|last| observation.repeats(last))
             && former_health.is_some_and(|former| repeats(&health, former));
-        if is_repeated && ahead.is_none() && ended_routes.is_empty() {
+        if is_repeated && !is_ahead && ended_routes.is_empty() {
             cache.reported(dpu.id.as_str(), now);
             self.dirty.mark_reported(&dpu.host);
             return Ok(());
@@ -122,11 +122,11 @@ impl Operations {
                 "the controller is behind with reports: send the next one as usual".to_owned(),
             ));
         }
-        self.store_report(caller, record, dpu, News { observation, health, ahead, ended_routes }).await
+        self.store_report(caller, record, dpu, News { observation, health, is_ahead, ended_routes }).await
     }
 
     async fn store_report(&self, caller: &Caller, record: &HostRecord, dpu: &Dpu, news: News) -> Result<(), OpError> {
-        let News { observation, health, ahead, ended_routes } = news;
+        let News { observation, health, is_ahead, ended_routes } = news;
         let mut tx = self.begin_even_if_paused(caller).await?.batched();
         if record.host.quarantine.is_some() {
             // Its operator has to see whether the quarantine is in effect, also on a full disk.
@@ -136,8 +136,8 @@ impl Operations {
             drop(tx);
             return Err(self.unknown_dpu(&dpu.id, RunningVersions::of_report(&observation)).await);
         }
-        if let Some(ahead) = ahead {
-            Box::pin(self.handle_dpu_ahead(&mut tx, dpu, &ahead, record)).await?;
+        if is_ahead {
+            Box::pin(self.handle_dpu_ahead(&mut tx, dpu, &observation)).await?;
         }
         if !ended_routes.is_empty() {
             Box::pin(end_former_routes(&mut tx, dpu, &observation, &ended_routes)).await?;
@@ -153,15 +153,18 @@ impl Operations {
         tx.commit().await
     }
 
+    /// Returns the versions by which a report shows a DPU to be ahead of the database.
+    fn versions_ahead(&self, record: &HostRecord, dpu: &Dpu, seen: &Observation) -> Option<HeldVersions> {
+        let runs = RunningVersions::of_report(seen);
+        runs.never_assigned(&self.store, dpu, record, seen.observed_at).or_else(|| fence_without_alert(record, dpu))
+    }
+
     /// Fences a DPU that is ahead of the database. One that differs only by rollouts needs no decision of its own: it waits
     /// for the end of the pause without an alert, and gets the site's configuration from then on.
-    async fn handle_dpu_ahead(
-        &self,
-        tx: &mut Tx,
-        dpu: &Dpu,
-        held: &HeldVersions,
-        record: &HostRecord,
-    ) -> Result<(), StoreError> {
+    async fn handle_dpu_ahead(&self, tx: &mut Tx, dpu: &Dpu, seen: &Observation) -> Result<(), StoreError> {
+        // An operator may have accepted the DPU, or resumed the site, while this report waited for the database.
+        let record = &tx.host_record(&dpu.host).await?;
+        let Some(held) = &self.versions_ahead(record, dpu, seen) else { return Ok(()) };
         if !differs_only_by_rollouts(&self.store, &dpu.id) {
             return fence(tx, dpu, held, record, &self.queries).await;
         }
