@@ -193,8 +193,12 @@ impl Agent {
         };
         let is_small = before.differs_only_in_public_addresses(target);
         let steady = if is_small { settings.hbn.steady.min(STEADY_FOR_PUBLIC_ADDRESSES) } else { settings.hbn.steady };
-        let prove = async |time| prove(site, settings, &baseline, steady, time).await;
+        let mut was_hbn_silent = false;
+        let prove = async |time| prove(site, settings, &baseline, steady, time, &mut was_hbn_silent).await;
         let done = apply(plan, target, &before, settings, prove).await;
+        if was_hbn_silent {
+            self.dpu.fell_silent();
+        }
         let done =
             done.inspect_err(|fault| self.dpu.failed(fault.former_runs, self.desired.redacted(&fault.reason)))?;
         let runs = done.marker.versions.as_ref().map_or("isolated", |versions| versions.managed_host.as_str());

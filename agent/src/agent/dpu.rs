@@ -162,6 +162,12 @@ impl Dpu {
         }
     }
 
+    /// HBN did not answer during a trial, which can outlast its restart. The next round of probes finds that it has
+    /// returned.
+    pub(super) fn fell_silent(&mut self) {
+        self.hbn = self.hbn.probed(true);
+    }
+
     /// HBN runs in a new container, with new interfaces and perhaps without its configuration: → unverified.
     pub(super) fn hbn_replaced(&mut self) {
         self.hbn = Hbn::Recreated;

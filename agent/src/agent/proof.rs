@@ -26,20 +26,20 @@ impl Baseline {
             return Self::default();
         }
         let has_controller = is_controller_reachable && settings.rpc.vrf.is_none();
-        Self { peering: peering(settings).await, has_controller }
+        Self { peering: peering(settings).await.unwrap_or_default(), has_controller }
     }
 }
 
 /// Gives sessions a while to come up, so that a trial has something to compare with.
 pub(crate) async fn await_sessions(settings: &Settings) {
     let deadline = steady_now() + settings.hbn.confirm / 4;
-    while steady_now() < deadline && peering(settings).await == Peering::default() {
+    while steady_now() < deadline && peering(settings).await.unwrap_or_default() == Peering::default() {
         pause(settings.hbn.confirm / 100).await;
     }
 }
 
 /// Waits until all of the baseline has worked for `steady`. One good sample proves little, as NVUE reports a change as
-/// applied before HBN has programmed it.
+/// applied before HBN has programmed it. Sets `was_hbn_silent` if HBN did not answer at some time.
 ///
 /// # Errors
 /// What was missing last, when `time` has passed.
@@ -49,13 +49,14 @@ pub(crate) async fn prove(
     before: &Baseline,
     steady: Duration,
     time: Duration,
+    was_hbn_silent: &mut bool,
 ) -> Result<(), String> {
     const PAUSE: Duration = Duration::from_millis(500);
     let steady = steady.min(settings.hbn.confirm / 4);
     let deadline = steady_now() + time;
     let mut good_since = None;
     loop {
-        let sample = sample(site, settings, before).await;
+        let sample = sample(site, settings, before, was_hbn_silent).await;
         let now = steady_now();
         match sample {
             Ok(()) if now.saturating_duration_since(*good_since.get_or_insert(now)) >= steady => return Ok(()),
@@ -70,11 +71,18 @@ pub(crate) async fn prove(
     }
 }
 
-async fn sample(site: &mut Site, settings: &Settings, before: &Baseline) -> Result<(), String> {
-    if before.peering != Peering::default()
-        && let Some(loss) = before.peering.loss(&peering(settings).await)
-    {
-        return Err(loss);
+async fn sample(
+    site: &mut Site,
+    settings: &Settings,
+    before: &Baseline,
+    was_hbn_silent: &mut bool,
+) -> Result<(), String> {
+    if before.peering != Peering::default() {
+        let sessions = peering(settings).await;
+        *was_hbn_silent |= sessions.is_none();
+        if let Some(loss) = before.peering.loss(&sessions.unwrap_or_default()) {
+            return Err(loss);
+        }
     }
     if before.has_controller {
         site.responds().await.map_err(|why| format!("the controller does not answer: {why}"))?;

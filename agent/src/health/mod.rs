@@ -126,10 +126,13 @@ pub(crate) async fn check_once(settings: &Settings, findings: &mut Findings) {
     }
 }
 
-/// The sessions that are up now.
-pub(crate) async fn peering(settings: &Settings) -> Peering {
+/// Returns the sessions that are up now, or `None` if HBN does not answer.
+pub(crate) async fn peering(settings: &Settings) -> Option<Peering> {
     let uplinks = settings.environment().uplinks_of_any_version();
-    Peering::of(&ProbeRunner { settings }.sessions(&Expectations::default()).await, &uplinks)
+    match (ProbeRunner { settings }).sessions(&Expectations::default()).await {
+        BgpReading::Unreadable(_) => None,
+        reading => Some(Peering::of(&reading, &uplinks)),
+    }
 }
 
 /// Runs the commands of probes.

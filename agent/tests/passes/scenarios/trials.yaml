@@ -83,3 +83,12 @@
   steps:
     - controller: V1
       then: { reported: V1, alerts: $alerts }
+
+- scenario: HBN that was silent during a trial may have restarted, so it is verified before the change is reported
+  settings: { hbn: { confirm_secs: 60 } }
+  steps:
+    - controller: V2
+      faults: [{ on: vtysh, given: 192.0.2.12, times: 1, complains: failed to connect to any daemons }]
+      then: { reported: nothing, nvue: V2, trial: false }
+    - faults: []
+      then: { reported: V2, runs: V2, ran: { restart kea-dhcp4: 1 } }
