@@ -1,6 +1,6 @@
 //! What people are shown of a DPU, and the pause after a change as a restarted agent sees it.
 
-use std::{fs, time::Duration};
+use std::{collections::BTreeSet, fs, time::Duration};
 
 use agent::{Agent, Settings};
 use serde_json::json;
@@ -69,7 +69,7 @@ async fn looking_leaves_no_trace_and_sees_the_certificate() {
     // Nobody is asked.
     dpu.configure(&json!({ "controller": "https://127.0.0.1:1" }));
     dpu.configure(&json!({ "tls": { "cert": "{dpu}/cert.pem", "key": "{dpu}/key.pem" } }));
-    let files = || fs::read_dir(dpu.path()).unwrap().map(|entry| entry.unwrap().file_name()).collect::<Vec<_>>();
+    let files = || BTreeSet::from_iter(fs::read_dir(dpu.path()).unwrap().map(|entry| entry.unwrap().file_name()));
     let before = files();
     assert_eq!(looked_at(&dpu).await, ["ClientCertificate"]);
     assert_eq!(files(), before);
