@@ -19,8 +19,7 @@ pub(super) enum SiteImage {
 impl SiteImage {
     pub(super) fn of(instance: &Instance, requests: &[Request]) -> Option<Self> {
         let is_approved = |request: &Request| {
-            matches!(request.kind, RequestKind::HostReprovision | RequestKind::DpuReprovision)
-                && request.argument("approved") == Some("true")
+            matches!(request.kind, RequestKind::HostReprovision | RequestKind::DpuReprovision) && request.is_approved()
         };
         let released = instance.deletion_requested_at.map(|_| Self::Release);
         released.or_else(|| requests.iter().any(is_approved).then_some(Self::Reprovisioning))
