@@ -65,7 +65,7 @@ pub(super) fn changes_between(host: &str, former: Side<'_>, new: Side<'_>) -> Ve
             before: before.answer,
             after: after.answer,
             why: match (after.why.is_empty(), before.why.is_empty()) {
-                (true, false) => format!("no longer {}", before.why),
+                (true, false) => format!("this reason is gone: {}", before.why),
                 _ => after.why,
             },
             aspect,

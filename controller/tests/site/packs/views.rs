@@ -126,6 +126,7 @@ async fn hosts_that_become_unallocatable_or_allocatable_count() {
     assert!(apply(&site, files(ALL_LACK_GPUS), true).await.applied);
     let back = apply(&site, files(("", "", "")), false).await;
     assert_eq!((words(&back.changes[0]).as_str(), back.applied), ("host-2 allocatable: no → yes", false));
+    assert_eq!(back.changes[0].why, "this reason is gone: alert Power has PreventAllocations");
 }
 
 #[tokio::test]

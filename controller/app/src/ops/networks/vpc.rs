@@ -506,8 +506,5 @@ fn no_free_prefix(blocks: &[IpNet]) -> DetailedError {
     if blocks.iter().any(|block| block.addr().is_ipv4()) {
         return field_error(OpError::Exhausted, "prefixes", "the tenant's blocks have no free /24: give a prefix");
     }
-    invalid_field(
-        "prefixes",
-        format!("must be 1 to {MAX_PREFIXES}, as the tenant has no IPv4 block (sitectl: --prefix)"),
-    )
+    invalid_field("prefixes", "must be given, because the tenant has no IPv4 block (sitectl: --prefix)")
 }
