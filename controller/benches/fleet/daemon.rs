@@ -213,6 +213,14 @@ impl Daemon {
         self.quiet().await
     }
 
+    /// Waits until so many DPUs count as up.
+    pub(crate) async fn until_up(&self, dpus: usize) -> Result<()> {
+        while value(&self.metrics()?, "dpus_up")? < dpus as f64 {
+            tokio::time::sleep(Duration::from_secs(2)).await;
+        }
+        Ok(())
+    }
+
     pub(crate) fn usage(&self) -> Result<Usage> {
         let metrics = self.metrics()?;
         Ok(Usage {

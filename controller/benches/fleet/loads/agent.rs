@@ -42,19 +42,27 @@ impl Agent {
 
     /// Runs until it is dropped. A regular poll counts from when it was due.
     pub(super) async fn run(mut self, pace: Pace) {
+        let is_sampled = pace.polls_per_report > 1;
+        let mut idle_since = pace.first;
         for turn in 0_u32.. {
             let due = pace.first + pace.between_reports * turn / pace.polls_per_report;
+            // The real agent does not make up for a turn that it has missed. The sample does, so that a slow answer counts
+            // for each poll that it has delayed.
+            if due < idle_since && !is_sampled {
+                continue;
+            }
             while timeout_at(due.into(), self.notification()).await.is_ok() {
                 Box::pin(self.poll(Instant::now(), false)).await;
                 Box::pin(self.report()).await;
             }
-            let has_changed = Box::pin(self.poll(due, pace.polls_per_report > 1)).await;
+            let has_changed = Box::pin(self.poll(due, is_sampled)).await;
             if has_changed || turn.is_multiple_of(pace.polls_per_report) {
                 Box::pin(self.report()).await;
             }
             if self.stream.is_none() {
                 Box::pin(self.watch()).await;
             }
+            idle_since = Instant::now();
         }
     }
 

@@ -12,7 +12,10 @@ mod quarantines;
 mod steady;
 mod tally;
 
-use std::{path::Path, time::Duration};
+use std::{
+    path::Path,
+    time::{Duration, Instant},
+};
 
 use anyhow::{Context as _, Result, ensure};
 use clap::ValueEnum;
@@ -31,7 +34,7 @@ use self::{
 };
 use crate::{
     daemon::{Daemon, cpu_seconds},
-    site::{CUSTOMERS, Plan, customer_name},
+    site::{CUSTOMERS, DPUS, Plan, customer_name},
     table::Figures,
 };
 
@@ -84,7 +87,7 @@ pub(crate) async fn measure(program: &Path, plan: Plan, phases: &Phases<'_>, fig
     plan.add_vpcs(&database).await?;
     daemon.start(false).await?;
 
-    let mut run = Run::start(&daemon, &plan, phases).await?;
+    let mut run = Run::start(&daemon, &plan, phases, figures).await?;
     let at_rest = run.phase(None, figures).await?;
     operator::compare_pages(&daemon, figures)?;
     for &load in phases.loads {
@@ -131,7 +134,7 @@ struct Run<'a> {
 }
 
 impl<'a> Run<'a> {
-    async fn start(daemon: &'a Daemon, plan: &Plan, phases: &Phases<'_>) -> Result<Self> {
+    async fn start(daemon: &'a Daemon, plan: &Plan, phases: &Phases<'_>, figures: &mut Figures) -> Result<Self> {
         let tally = Tally::default();
         let fleet = Lane::start("fleet", daemon.endpoint()?)?;
         let measuring = Lane::start("measuring", daemon.endpoint()?)?;
@@ -145,10 +148,13 @@ impl<'a> Run<'a> {
                 );
             }
         }
+        let began = Instant::now();
         let targets = steady::start(plan, phases.every, &fleet, &measuring, &tally).await?;
         let (busy_customers, ()) = tokio::join!(try_join_all(stocking), sleep(phases.every));
         let busy_customers = busy_customers?;
+        timeout(PHASE_LIMIT, daemon.until_up(plan.hosts * DPUS)).await.context("some DPUs never count as up")??;
         daemon.settled(plan.hosts).await?;
+        figures.add("until all DPUs are up and all hosts evaluated", "s", began.elapsed().as_secs_f64());
         measuring.runtime.spawn(quiet.list_quietly());
         Ok(Self {
             daemon,
