@@ -137,7 +137,7 @@ impl Driver for Renewals {
     fn schedule(&self) -> Schedule {
         // Each version costs a decision, and reports of its DPUs. Without a pause, these would take the time of all
         // other calls.
-        Schedule::every(Duration::from_millis(200)).with_needs(Needs::Changes)
+        Schedule::every(Duration::from_millis(100)).with_needs(Needs::Changes)
     }
 
     async fn pass(&mut self) -> Result<(), PassError> {
