@@ -7,6 +7,8 @@
 #[cfg(feature = "messages")]
 mod convert;
 #[cfg(feature = "messages")]
+mod hashing;
+#[cfg(feature = "messages")]
 mod unknown_fields;
 
 pub use types::{ConfigVersion, ConfigVersionError, MachineId, MachineIdError, MachineKind};

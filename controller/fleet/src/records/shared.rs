@@ -7,7 +7,7 @@ use std::{
 };
 
 /// A value that is copied only when it is changed.
-#[derive(Clone, Default)]
+#[derive(Clone, Default, PartialEq, Eq)]
 pub struct Shared<T>(Arc<Inner<T>>);
 
 #[derive(Clone, Default)]
@@ -30,13 +30,13 @@ impl<T: fmt::Debug> fmt::Debug for Shared<T> {
     }
 }
 
-impl<T: PartialEq> PartialEq for Shared<T> {
+impl<T: PartialEq> PartialEq for Inner<T> {
     fn eq(&self, other: &Self) -> bool {
-        self.0.value == other.0.value
+        self.value == other.value
     }
 }
 
-impl<T: Eq> Eq for Shared<T> {}
+impl<T: Eq> Eq for Inner<T> {}
 
 impl<T> From<T> for Shared<T> {
     fn from(value: T) -> Self {
