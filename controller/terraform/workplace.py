@@ -14,7 +14,9 @@ from typing import Any
 
 from proxy import Proxy
 
-PAGE = (Path(__file__).resolve().parents[2] / "docs/opentofu.md").read_text()
+DOCS = Path(__file__).resolve().parents[2] / "docs"
+PAGE = (DOCS / "opentofu.md").read_text()
+REFERENCE = (DOCS / "reference/details-tenants.md").read_text()
 PATIENCE_SECONDS = 900
 
 
