@@ -18,6 +18,8 @@ events:
   - tenants: {do: give_back, tenant: amber, name: labelled}
   - tenants: {do: give_back, tenant: cyan, name: hot}
   - wait: 900
+  # The runbook of a leak ends with this step, which a host needs if a rule has turned it off.
+  - hardware: {do: power, host: 6, operation: power_on}
   - rule_edits: {do: label, key: trial, hosts: []}
   - wait: 60
   - tenants: {do: create_server, tenant: blue, name: next, host: 1}
