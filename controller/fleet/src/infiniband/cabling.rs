@@ -77,7 +77,7 @@ impl Cabling {
         let is_vouched = std::mem::take(&mut place.is_vouched);
         let Some(&cable) = self.cables.get(&port.guid) else { return };
         if is_vouched || place.cable == Some(cable) {
-            *place = Place::on(Some(cable));
+            place.settle_on(cable);
             return;
         }
         if place.foreign.as_ref().is_some_and(|foreign| foreign.cable == cable) {

@@ -39,6 +39,10 @@ pub struct Place {
     /// The port was first seen on this cable, or an inventory or an operator has confirmed it there.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) cable: Option<Cable>,
+    /// The port was on this cable before `cable`. It does not count as its host's, unless [the move is
+    /// undone](Self::disown).
+    #[serde(skip_serializing_if = "Option::is_none")]
+    former_cable: Option<Cable>,
     /// The port has since been seen on this cable, which was no other host's. Both cables count as its host's.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) new_cable: Option<Cable>,
@@ -55,6 +59,23 @@ pub struct Place {
 impl Place {
     pub(super) fn on(cable: Option<Cable>) -> Self {
         Self { cable, ..Self::default() }
+    }
+
+    /// Makes `cable` the port's only known one, and forgets how the fabric differed.
+    pub(super) fn settle_on(&mut self, cable: Cable) {
+        let former_cable = if self.cable == Some(cable) { self.former_cable } else { self.cable };
+        *self = Self { former_cable, ..Self::on(Some(cable)) };
+    }
+
+    /// Stops counting `cable` as its host's. If the port had settled on it, its former cable is its own again.
+    pub(super) fn disown(&mut self, cable: Cable) {
+        if self.new_cable == Some(cable) {
+            self.new_cable = None;
+        }
+        if self.cable == Some(cable) {
+            self.cable = self.former_cable.take();
+        }
+        self.stranger.take_if(|stranger| stranger.cable == cable);
     }
 
     /// Returns the host's own cable on which the port was last seen.

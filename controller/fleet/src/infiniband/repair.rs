@@ -59,14 +59,27 @@ impl HostPorts {
         let Some(port) = self.ports.iter_mut().find(|port| port.guid == guid) else { return BTreeSet::new() };
         let keys = port.keys().collect();
         // The slot keeps its cable, on which the next adapter is recognised.
+        port.place.foreign = None;
         *port = Port {
             taken_by: Some(new_host.to_owned()),
             is_gone: port.is_gone,
-            place: Place { foreign: None, ..port.place.clone() },
+            place: mem::take(&mut port.place),
             ..Port::new(guid, port.slot.clone(), port.vendor.clone(), port.device.clone(), now)
         };
         self.drop_gone();
         keys
+    }
+
+    /// Leaves to `new_host` the cable on which it has found the GUID, in case this host counts that cable as its own.
+    ///
+    /// That happens if an earlier answer was wrong, or outdated by a further swap. If both hosts kept the cable, each
+    /// would take the adapter on it from the other, together with the partition.
+    pub fn give_up_cable(&mut self, guid: Guid, new_host: &Self) {
+        let mut strangers = new_host.ports.iter().filter_map(|port| port.place.stranger);
+        let Some(found) = strangers.find(|stranger| stranger.guid == guid) else { return };
+        for port in &mut self.ports {
+            port.place.disown(found.cable);
+        }
     }
 
     /// Counts the other hosts' cables that its ports are on as new cables of its own.
@@ -83,7 +96,7 @@ impl HostPorts {
         let mut said = Vec::new();
         for port in self.ports.iter_mut().filter(|port| !port.place.is_misplaced()) {
             if let Some(cable) = port.place.new_cable {
-                port.place = Place::on(Some(cable));
+                port.place.settle_on(cable);
                 said.push(format!("{} is on the cable {cable}", port.name()));
             }
         }

@@ -19,7 +19,7 @@ const NO_KEY: u32 = 0;
 
 impl Fabric {
     /// Hosts 1 and 2 are in different partitions before any cable is reported, as on an upgraded site.
-    async fn cabled(database: &Database) -> (Self, InstanceId) {
+    pub(super) async fn cabled(database: &Database) -> (Self, InstanceId) {
         let mut site = Self::start(database).await;
         let first = site.member(1, &site.partition("red").await).await;
         site.member(2, &site.partition("green").await).await;
@@ -34,7 +34,7 @@ impl Fabric {
         self.round().await;
     }
 
-    fn plug(&mut self, guid: u64, switch_port: u32) {
+    pub(super) fn plug(&mut self, guid: u64, switch_port: u32) {
         self.unplug(guid);
         self.odd.remove(&guid);
         self.status.cables.push(CableReading { guid, switch_guid: 1, switch_port });
@@ -56,7 +56,7 @@ impl Fabric {
         [self.keys(1).await[0], self.keys(2).await[0]]
     }
 
-    async fn accept(&self, n: usize, moved: &str, missing: bool) -> Result<AcceptedParts, Status> {
+    pub(super) async fn accept(&self, n: usize, moved: &str, missing: bool) -> Result<AcceptedParts, Status> {
         let request = AcceptPartsRequest { host: format!("host-{n}"), moved: moved.into(), missing };
         Ok(self.operators.accept_parts(Request::new(request)).await?.into_inner())
     }

@@ -3,6 +3,7 @@
 mod admission;
 mod cables;
 mod managers;
+mod mix_ups;
 mod partitions;
 mod ports;
 mod restores;

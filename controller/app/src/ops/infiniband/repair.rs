@@ -52,7 +52,7 @@ pub(in crate::ops) async fn accept_ports(
         after.adopt_foreign_cables();
     } else {
         for guid in before.strangers() {
-            let keys = claim(tx, &record.host, guid, moved).await?;
+            let keys = claim(tx, &record.host, &before, guid, moved).await?;
             accepted.extend(after.take_in(guid, keys, Timestamp::now()));
         }
     }
@@ -65,8 +65,15 @@ pub(in crate::ops) async fn accept_ports(
     Ok(accepted)
 }
 
-/// Gives the host a GUID. Returns the keys that its port may still have from another host.
-async fn claim(tx: &mut Tx, host: &Host, guid: Guid, moved: Moved) -> Result<BTreeSet<PKey>, OpError> {
+/// Gives the host a GUID that is on the cable of one of its `ports`. Returns the keys that the GUID may still have from
+/// another host.
+async fn claim(
+    tx: &mut Tx,
+    host: &Host,
+    ports: &HostPorts,
+    guid: Guid,
+    moved: Moved,
+) -> Result<BTreeSet<PKey>, OpError> {
     let Some(owner) = tx.claim_guid(&host.id, guid).await? else { return Ok(BTreeSet::new()) };
     if moved != Moved::Adapters {
         return Err(ask_what_moved(host, &format!("{guid} of {owner} is on a cable of {}", host.name)));
@@ -74,6 +81,7 @@ async fn claim(tx: &mut Tx, host: &Host, guid: Guid, moved: Moved) -> Result<BTr
     let owner = stored_host(tx, &owner).await?;
     let before = HostPorts::FINDING.read_or_default(&tx.host_record(&owner.id).await?)?;
     let mut after = before.clone();
+    after.give_up_cable(guid, ports);
     let keys = after.give_up(guid, &host.name, Timestamp::now());
     replace_ports(tx, &owner.id, &before, &after).await?;
     tx.release_guid(&owner.id, guid).await?;
