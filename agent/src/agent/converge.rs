@@ -47,7 +47,7 @@ impl Agent {
         }
         tracing::info!("the last good configuration runs again");
         self.dpu.restored();
-        self.record_boot();
+        self.record_hbn();
         if self.desired.target().is_some() {
             await_sessions(&self.settings).await;
         }
@@ -217,13 +217,16 @@ impl Agent {
             };
             self.drift.verified(revision);
         }
-        self.record_boot();
+        self.record_hbn();
         Ok(())
     }
 
-    fn record_boot(&self) {
-        if let Err(error) = self.applied.record_boot() {
-            tracing::warn!("this boot cannot be recorded in the state directory: {error}");
+    /// Tells the next agent whether the DHCP server has to look up HBN's interfaces. That agent may start, after a crash
+    /// or as a new build, when HBN answers again and nothing else shows that it has restarted.
+    pub(super) fn record_hbn(&self) {
+        let recorded = if self.dpu.is_hbn_steady() { self.applied.record_boot() } else { self.applied.forget_boot() };
+        if let Err(error) = recorded {
+            tracing::warn!("the state of HBN cannot be recorded in the state directory: {error}");
         }
     }
 }

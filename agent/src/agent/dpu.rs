@@ -221,6 +221,11 @@ impl Dpu {
         matches!(self.hbn, Hbn::Recreated | Hbn::SilentAgain)
     }
 
+    /// Returns true if HBN answers, and the DHCP server listens on the interfaces that HBN has now.
+    pub(super) fn is_hbn_steady(&self) -> bool {
+        self.hbn == Hbn::Steady
+    }
+
     pub(super) fn expected(&self) -> &Expectations {
         &self.expected
     }

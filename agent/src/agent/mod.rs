@@ -187,7 +187,11 @@ impl Agent {
         let mut findings = self.check().await;
         self.metadata.listen(&mut findings).await;
         let replaced = self.follow_container();
-        match self.dpu.probed(findings.is_hbn_unreachable()) {
+        let contact = self.dpu.probed(findings.is_hbn_unreachable());
+        if contact != Contact::Steady {
+            self.record_hbn();
+        }
+        match contact {
             Contact::Steady => (),
             Contact::Lost => self.release.invalidate(),
             Contact::Returned => {
@@ -265,6 +269,7 @@ impl Agent {
         let replaced = self.container.was_replaced();
         if replaced {
             self.dpu.hbn_replaced();
+            self.record_hbn();
             self.policy.invalidate();
             self.release.invalidate();
             self.retry.reset();

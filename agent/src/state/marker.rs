@@ -153,6 +153,12 @@ impl AppliedDir {
         }
     }
 
+    /// Makes the next agent start as after a boot.
+    pub(crate) fn forget_boot(&self) -> io::Result<()> {
+        let path = self.directory.join("boot");
+        if path.exists() { remove(&path) } else { Ok(()) }
+    }
+
     /// Records what runs: the text first, then the marker, which refers to it.
     pub(crate) fn write(&self, marker: &Marker, nvue: &str) -> io::Result<()> {
         let text = self.directory.join("nvue.yaml");

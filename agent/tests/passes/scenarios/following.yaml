@@ -183,6 +183,20 @@
     - then: { ran: { restart kea-dhcp4: 1 }, runs: V1, reported: V1 }
     - then: { commands: [] }
 
+- scenario: a restart of the agent does not hide that HBN was away
+  cases:
+    - while HBN is silent: { bgp: { daemon: all_down } }
+      when HBN has just answered again: { bgp: {} }
+  steps:
+    - dpu: { bgp: { daemon: all_down } }
+    - dpu: { bgp: $bgp }
+      then: { ran: { restart kea-dhcp4: 0 } }
+    - dpu: {}
+      restart: true
+      then: { ran: { restart kea-dhcp4: 1 }, reported: V1 }
+    - restart: true
+      then: { ran: { restart kea-dhcp4: 0 }, reported: V1 }
+
 - scenario: templates at fault keep what runs, and never keep a host from being cut off
   cases:
     - one that does not parse:
