@@ -67,6 +67,14 @@ impl Database {
         Self { pauses, pausing: AtomicBool::default(), watching: AtomicBool::default(), state: Mutex::default() }
     }
 
+    /// Returns the database as the next process finds it. The count of commits goes on, so that nothing that was read
+    /// from this process passes for current in the next.
+    pub(crate) fn reopened(&self) -> Self {
+        let next = Self::new(self.pauses.clone());
+        next.state().commits = self.commits() + 1;
+        next
+    }
+
     fn state(&self) -> MutexGuard<'_, State> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -101,7 +109,7 @@ impl Database {
         self.state().killed
     }
 
-    /// How many commits there were.
+    /// This count rises with each commit, and with each restart of the controller.
     pub(crate) fn commits(&self) -> u64 {
         self.state().commits
     }

@@ -97,7 +97,6 @@ pub(crate) struct Site {
     pub(crate) network: Arc<SiteNetwork>,
     pub(crate) storage: Rc<Storage>,
     pauses: mpsc::UnboundedReceiver<Pause>,
-    sender: mpsc::UnboundedSender<Pause>,
     /// Commits of the controller when the truth was read.
     read_at: Option<u64>,
     /// Changes of all DPUs when the rules of safety were checked; none if the truth was read since.
@@ -131,7 +130,7 @@ impl Site {
         let machines = Machines::default();
         let world = World::default();
         let (sender, pauses) = mpsc::unbounded_channel();
-        let database = Arc::new(Database::new(sender.clone()));
+        let database = Arc::new(Database::new(sender));
         let controller = Controller::start(&storage, &network, &machines, &world, database, &setup).await?;
         let hosts = numbers.map(|n| Host {
             id: testbed::host_id(n),
@@ -227,7 +226,6 @@ impl Site {
             storage,
             checked_at: None,
             pauses,
-            sender,
             read_at: None,
         };
         let all = AddHostsRequest { hosts: site.specs.clone() };
@@ -350,7 +348,7 @@ impl Site {
         self.count("controllers killed");
         self.dpus.iter_mut().for_each(|dpu| dpu.subscription = None);
         self.controller.store.close().await;
-        let database = Arc::new(Database::new(self.sender.clone()));
+        let database = Arc::new(self.controller.database.reopened());
         self.controller =
             Controller::start(&self.storage, &self.network, &self.machines, &self.world, database, &self.setup).await?;
         // In a careless run, agents skip dull passes. The one after a start is not dull.
