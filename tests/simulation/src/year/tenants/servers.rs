@@ -24,7 +24,10 @@ use crate::{
     machines::System,
     site::Site,
     violation::Check,
-    world::tenants::{AcceptedRestart, Moment, Server},
+    world::{
+        orders::PowerOrder,
+        tenants::{AcceptedRestart, Moment, Server},
+    },
 };
 
 /// A request whose `same` is this label gets the only host that has it.
@@ -335,6 +338,8 @@ async fn reset<T>(
 ) -> Result<bool> {
     let is_accepted = ask(site, &format!("{} is {verb}", server.title()), call).await?.is_some();
     if is_accepted {
+        // The host may be on again before the judge has seen it off.
+        site.world.orders.power.retain(|at, order| *at != server.at || *order != PowerOrder::Off);
         site.world.tenants.change(&server.id, |server| server.is_stopped = false);
     }
     Ok(is_accepted)
