@@ -121,8 +121,7 @@ pub(super) async fn judge(site: &Site) -> Result<()> {
         let listed = site.watch(site.controller.operators.list_public_addresses(request)).await;
         for shown in listed.context("listing public addresses")?.into_inner().public_addresses {
             let address = shown.address.parse()?;
-            let server = site.world.tenants.servers.iter().find(|server| server.id == shown.server_id);
-            attached.extend(server.map(|server| (address, server.at)));
+            attached.extend(host_of_server(site, &shown.server_id).map(|at| (address, at)));
             if let Some(truth) = contradiction(site, &routes, &shown, address) {
                 let text = format!("public address {} of {tenant} is `{}`, but {truth}", shown.name, shown.state);
                 site.suspect(Check::Ready, &text, NOTICE_GRACE, &text);
@@ -137,6 +136,18 @@ pub(super) async fn judge(site: &Site) -> Result<()> {
         }
     }
     Ok(())
+}
+
+/// Returns the index of a server's host. After a restore, the site can have a server that its tenant has given back, and
+/// keeps its address attached until the tenant repeats that (docs/recovery.md).
+fn host_of_server(site: &Site, id: &str) -> Option<usize> {
+    if let Some(server) = site.world.tenants.servers.iter().find(|server| server.id == id) {
+        return Some(server.at);
+    }
+    site.hosts.iter().position(|host| {
+        let instance = site.truth.host(&host.id).and_then(|record| record.instance.as_ref());
+        instance.is_some_and(|instance| instance.id.to_string() == id && instance.deletion_requested_at.is_none())
+    })
 }
 
 /// Says what speaks against the state that a tenant is shown.
