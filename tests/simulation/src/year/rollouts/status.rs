@@ -33,6 +33,10 @@ pub(super) fn judge(site: &mut Site, status: &Rollout) -> Result<()> {
     let mut followers = Vec::new();
     let mut deviations = Vec::new();
     for at in (0..site.dpus.len()).filter(|at| !order.followers.contains(at)) {
+        // The site neither counts nor names the DPUs of a deleted host.
+        if site.world.recovery.deleted_hosts.contains(&site.dpus[at].host) {
+            continue;
+        }
         match deviation(site, at, order, status)? {
             Some(deviation) => deviations.push((at, deviation)),
             None => followers.push(at),
