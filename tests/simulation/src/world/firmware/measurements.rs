@@ -13,7 +13,7 @@ pub(super) fn sha256(text: &str) -> Digest {
 }
 
 /// Each file has its own PCR 0, also if another file has the same version.
-pub(super) fn pcr0(uefi: &File) -> Digest {
+pub(crate) fn pcr0(uefi: &File) -> Digest {
     sha256(&format!("{uefi:?}"))
 }
 

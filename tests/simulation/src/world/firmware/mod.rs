@@ -14,7 +14,7 @@ pub(crate) use self::{
     board::{Board, Upload},
     catalogue::Catalogue,
     files::{Component, File, Flaw, Maker},
-    measurements::evidence,
+    measurements::{evidence, pcr0},
     passwords::Passwords,
 };
 
@@ -82,8 +82,8 @@ impl Firmware {
     }
 
     pub(crate) fn is_approved(&self, uefi: &File) -> bool {
-        let pcr0 = measurements::pcr0(uefi);
-        self.bundles.iter().any(|bundle| bundle.pcr0 == pcr0)
+        let measured = pcr0(uefi);
+        self.bundles.iter().any(|bundle| bundle.pcr0 == measured)
     }
 
     /// Adds the bundle of a UEFI that no host of the site needs to have booted.

@@ -11,7 +11,7 @@ use super::{
 };
 use crate::{
     site::Site,
-    world::firmware::{Component, Flaw, Maker},
+    world::firmware::{Component, Flaw, Maker, pcr0},
     year::shown::Shown,
 };
 
@@ -64,15 +64,21 @@ async fn look_at_attestation(site: &mut Site, at: usize) -> Result<()> {
     if boot.verdict != "pending_bundle" {
         return Ok(());
     }
-    if uefi_of(site, at).flaw == Some(Flaw::TenantsOwn) {
+    let uefi = uefi_of(site, at);
+    if uefi.flaw == Some(Flaw::TenantsOwn) {
         flash_by_hand(site, at, Component::Uefi);
+        return site.ask_for(at, "retry").await;
+    }
+    let measured = boot.pcr0.parse().map_err(Error::msg)?;
+    if measured != pcr0(&uefi) {
+        // The boot that is shown is older than the repair, so its bundle would approve the firmware that was replaced.
         return site.ask_for(at, "retry").await;
     }
     let programs: Result<_, _> = boot.programs.iter().map(|program| program.digest.parse()).collect();
     site.world.firmware.bundles.push(Bundle {
         name: format!("firmware-{:.8}", boot.pcr0),
         state: BundleState::Active,
-        pcr0: boot.pcr0.parse().map_err(Error::msg)?,
+        pcr0: measured,
         programs: programs.map_err(Error::msg)?,
     });
     site.say(&format!("an operator approves the bundle of {}", site.hosts[at].name), "");
