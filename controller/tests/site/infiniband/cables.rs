@@ -13,9 +13,9 @@ use tonic::{Code, Request, Status};
 use super::{Fabric, absent, guid, reported};
 use crate::support::{Database, host};
 
-const RED: u32 = 0x1a;
+pub(super) const RED: u32 = 0x1a;
 const GREEN: u32 = 0x1b;
-const NO_KEY: u32 = 0;
+pub(super) const NO_KEY: u32 = 0;
 
 impl Fabric {
     /// Hosts 1 and 2 are in different partitions before any cable is reported, as on an upgraded site.

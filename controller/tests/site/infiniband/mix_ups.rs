@@ -3,11 +3,14 @@
 
 use proto::fabric::WantedPort;
 
-use super::{Fabric, guid, reported};
+use super::{
+    Fabric,
+    cables::{NO_KEY, RED},
+    guid, reported,
+};
 use crate::support::Database;
 
 const HOSTS: [usize; 2] = [1, 3];
-const RED: u32 = 0x1a;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Step {
@@ -89,7 +92,7 @@ async fn faults_after(steps: &[Step]) -> Vec<String> {
 
     let mut faults = Vec::new();
     let wanted = rack.site.wanted().await.ports;
-    for (host, key) in HOSTS.into_iter().zip([RED, 0]) {
+    for (host, key) in HOSTS.into_iter().zip([RED, NO_KEY]) {
         let given = wanted.iter().find(|port| port.guid == rack.adapter_in(host)).map(WantedPort::pkey);
         if given != Some(key) {
             faults.push(format!("the adapter in host-{host} gets the key {given:?}"));
