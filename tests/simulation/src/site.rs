@@ -355,7 +355,7 @@ impl Site {
         for at in (0..self.dpus.len()).filter(|_| self.careless.is_some()).collect::<Vec<_>>() {
             self.dpus[at].next_pass = self.dpus[at].next_pass.min(self.after(1..40));
         }
-        (self.read_at, self.queued_since) = (None, None);
+        self.queued_since = None;
         self.hosts.iter_mut().for_each(|host| host.lost_events = None);
         Ok(())
     }
