@@ -155,8 +155,7 @@ impl AppliedDir {
 
     /// Makes the next agent start as after a boot.
     pub(crate) fn forget_boot(&self) -> io::Result<()> {
-        let path = self.directory.join("boot");
-        if path.exists() { remove(&path) } else { Ok(()) }
+        remove(&self.directory.join("boot"))
     }
 
     /// Records what runs: the text first, then the marker, which refers to it.
