@@ -12,7 +12,14 @@ const CRATE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/..");
 fn the_shipped_and_the_released_packs_have_no_circle() {
     let mut warnings = Vec::new();
     // The pack of the first release no longer loads: that of the second stands in for it.
-    for pack in ["managed_host", "released/4a98ad9f", "released/561a43b1", "released/e88c0f99", "released/5360ecfc"] {
+    for pack in [
+        "managed_host",
+        "released/4a98ad9f",
+        "released/561a43b1",
+        "released/e88c0f99",
+        "released/5360ecfc",
+        "released/415d74cc",
+    ] {
         let circles = load_pack(&Path::new(CRATE).join(pack)).unwrap().circles();
         warnings.extend(circles.iter().map(|circle| format!("{pack}: {circle}")));
     }

@@ -46,7 +46,7 @@ fn the_shipped_pack_declares_every_purpose_as_the_defaults_give_it() {
 #[test]
 fn every_released_pack_has_a_state_for_every_purpose() {
     // The pack of 0.1.0 is never loaded: the controller replaces it by its successor.
-    for release in ["4a98ad9f", "561a43b1", "e88c0f99", "5360ecfc"] {
+    for release in ["4a98ad9f", "561a43b1", "e88c0f99", "5360ecfc", "415d74cc"] {
         let missing = load_pack(&testbed::workspace().join("rules/released").join(release)).unwrap().missing_purposes();
         assert!(missing.iter().all(|warning| warning.message.starts_with("no probe")), "{missing:?}");
     }

@@ -1,5 +1,5 @@
 // An outside service approves each tenant before it gets a host.
-extends("0.6.0");
+extends("0.7.0");
 
 action("site.approve", #{ tenant: "text" }).within(hours(4));
 site_step("approval").at("before_hand_over")

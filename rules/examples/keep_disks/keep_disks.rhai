@@ -1,5 +1,5 @@
 // The disks of a host that acme has released are kept for a day, in case that was a mistake.
-extends("0.6.0");
+extends("0.7.0");
 
 site_step("keep_disks").at("before_wipe").when(|h| h.tenancy.former_tenant == "acme")
     .waits("The disks of acme are kept for a day").sla(days(1)).passes_at_limit();

@@ -1,5 +1,5 @@
 // A host with the label `firmware=pinned` gets no automatic update.
-extends("0.6.0");
+extends("0.7.0");
 
 fn firmware_is_pinned(h) {
     "firmware=pinned" in h.host.labels

@@ -1,5 +1,5 @@
 // A service opens a ticket for each host that has failed.
-extends("0.6.0");
+extends("0.7.0");
 
 action("site.open_ticket", #{ cause: "text", rack: "text" });
 site_step("ticket").at("on_failure")

@@ -45,6 +45,7 @@ impl ShippedPack {
             "0.3.0" => "561a43b1",
             "0.4.0" => "e88c0f99",
             "0.5.0" => "5360ecfc",
+            "0.6.0" => "415d74cc",
             Self::CURRENT_RELEASE => return Some(Self::current()),
             commit => commit,
         };
@@ -193,8 +194,8 @@ mod tests {
 
     #[test]
     fn each_release_is_known_by_its_number() {
-        let numbered =
-            ["0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0"].map(|number| ShippedPack::of_release(number)?.release());
+        let numbered = ["0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0"]
+            .map(|number| ShippedPack::of_release(number)?.release());
         let frozen: BTreeSet<_> = ShippedPack::released().map(ShippedPack::release).collect();
         assert_eq!(BTreeSet::from(numbered), frozen);
     }

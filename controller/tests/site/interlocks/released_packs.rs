@@ -8,7 +8,7 @@ use crate::support::{Database, ManagedSite, settings};
 
 #[tokio::test]
 async fn a_tenant_restarts_reinstalls_changes_and_releases_an_instance() {
-    for release in ["4a98ad9f", "561a43b1", "e88c0f99", "5360ecfc"] {
+    for release in ["4a98ad9f", "561a43b1", "e88c0f99", "5360ecfc", "415d74cc"] {
         let pack = testbed::workspace().join("rules/released").join(release);
         let site = ManagedSite::of_pack(Database::sqlite(), pack, 1, "Ready", 0).await;
         let instance = rent(&site, 1).await.remove(0);
