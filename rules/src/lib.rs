@@ -49,7 +49,7 @@ pub use prove::{
 };
 pub use suite::{
     CaseResult, Expectation, ExpectedAction, ExpectedDpu, SuiteResult, UntestedArm,
-    diff::{Change, ChangeKind, diff, purpose_changes},
+    diff::{Change, ChangeKind, diff, invariant_changes, purpose_changes},
     graph::{Graph, GraphAction, GraphArm, GraphRule, GraphState},
     read_tests, test_snapshots,
 };

@@ -192,3 +192,22 @@ fn the_graph_is_known_without_running_anything() {
     let part = graph.top("B");
     assert_eq!(part.edges().map(|(from, to, _)| (from, to)).collect::<Vec<_>>(), [("B", "Gone"), ("B", "A")]);
 }
+
+#[test]
+fn invariants_that_are_gone_or_changed_come_first_and_new_ones_after_the_states() {
+    let pack = |reason: &str, most: i64, other: &str| {
+        load(&format!(
+            r#"initial("A"); limit("most", {most});
+            state("A").no_sla().go("B").when(|h| h.requests.reset).wait("{reason}");
+            state("B").terminal().no_sla().wait("Ended");
+            never("Large").enters("B").when(|h| h.hardware.gpus > limit("most"));
+            never("{other}").enters("B").when(|h| h.instance.present);"#
+        ))
+    };
+    let old = pack("Idle", 4, "Former");
+    let new = pack("Free", 8, "Later");
+    let items = |changes: Vec<rules::Change>| Vec::from_iter(changes.into_iter().map(|change| change.what));
+    let [former, large, later] = ["Former", "Large", "Later"].map(|name| format!("invariant \"{name}\""));
+    assert_eq!(items(rules::diff(&old, &new)), [&former, &large, "state A", &later, "limit most"]);
+    assert_eq!(items(rules::invariant_changes(&old, &new)), [former, later, large]);
+}

@@ -53,16 +53,17 @@ impl std::fmt::Display for Change {
 /// What changed from `old` to `new`: invariants that are gone or changed first, then states.
 #[must_use]
 pub fn diff(old: &RuleSet, new: &RuleSet) -> Vec<Change> {
-    let changed = |what: &str, how: String| Change { kind: ChangeKind::Changed, what: what.to_owned(), how: vec![how] };
-    let mut changes = Vec::new();
+    let (new_invariants, mut changes): (Vec<_>, Vec<_>) =
+        invariant_changes(old, new).into_iter().partition(|change| change.kind == ChangeKind::Added);
     if old.initial != new.initial {
         changes.push(changed("initial state", format!("{} instead of {}", new.initial, old.initial)));
     }
-    changes.extend(alike_together(compare("state", &lines::states(old), &lines::states(new))));
+    changes.extend(alike_together(compare(&lines::states(old), &lines::states(new))));
     changes.extend(scopes(old, new));
     changes.extend(purpose_changes(old, new));
-    for (what, declared) in lines::OTHERS {
-        changes.extend(compare(what, &declared(old), &declared(new)));
+    changes.extend(new_invariants);
+    for (noun, declared) in lines::OTHERS {
+        changes.extend(compare(&declared(old), &declared(new)).into_iter().map(|item| item.into_change(noun)));
     }
     if is_reordered(&lines::rule_names(old), &lines::rule_names(new)) {
         changes.push(changed("rules for any state", "they are tried in another order".to_owned()));
@@ -72,15 +73,26 @@ pub fn diff(old: &RuleSet, new: &RuleSet) -> Vec<Change> {
             changes.push(changed(what, "the lines are tried in another order".to_owned()));
         }
     }
+    changes
+}
+
+/// Returns the invariants that `new` has added, removed or changed. They are among the changes of [`diff`].
+#[must_use]
+pub fn invariant_changes(old: &RuleSet, new: &RuleSet) -> Vec<Change> {
+    let mut items = compare(&lines::invariants(old), &lines::invariants(new));
     for was in &old.invariants {
-        let what = format!("invariant \"{}\"", was.name);
+        let name = lines::invariant_name(was);
         let differs = new.invariants.iter().any(|is| is.name == was.name && is.conditions != was.conditions);
-        if differs && changes.iter().all(|change| change.what != what) {
-            changes.push(changed(&what, "it means something else, through a function or a limit".to_owned()));
+        if differs && items.iter().all(|item| item.name != name) {
+            let how = vec!["it means something else, through a function or a limit".to_owned()];
+            items.push(ChangedItem { kind: ChangeKind::Changed, name, how });
         }
     }
-    changes.sort_by_key(|change| change.kind == ChangeKind::Added || !change.what.starts_with("invariant "));
-    changes
+    items.into_iter().map(|item| item.into_change("invariant")).collect()
+}
+
+fn changed(what: &str, how: String) -> Change {
+    Change { kind: ChangeKind::Changed, what: what.to_owned(), how: vec![how] }
 }
 
 /// The answers of the lines that both views have, in the order of the first, and without repetitions in a row.
@@ -155,13 +167,13 @@ fn some_of(names: &[&str]) -> String {
 }
 
 /// Says each change of states once, with all states that it is made in.
-fn alike_together(changes: Vec<Change>) -> Vec<Change> {
+fn alike_together(changes: Vec<ChangedItem>) -> Vec<Change> {
     let (changed, others): (Vec<_>, Vec<_>) =
         changes.into_iter().partition(|change| change.kind == ChangeKind::Changed);
     let mut states: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
     for change in &changed {
         for line in &change.how {
-            states.entry(line).or_default().insert(change.what.trim_start_matches("state "));
+            states.entry(line).or_default().insert(&change.name);
         }
     }
     let mut groups: Vec<(BTreeSet<&str>, Vec<String>)> = Vec::new();
@@ -176,11 +188,25 @@ fn alike_together(changes: Vec<Change>) -> Vec<Change> {
         let noun = if states.len() == 1 { "state" } else { "states" };
         Change { kind: ChangeKind::Changed, what: format!("{noun} {}", some_of(&Vec::from_iter(states))), how }
     });
-    groups.chain(others).collect()
+    groups.chain(others.into_iter().map(|item| item.into_change("state"))).collect()
 }
 
-fn compare(what: &str, old: &Declared, new: &Declared) -> Vec<Change> {
-    let change = |kind, name: &String, how| Change { kind, what: format!("{what} {name}"), how };
+/// The change of one declaration, before it is put into words.
+struct ChangedItem {
+    kind: ChangeKind,
+    name: String,
+    how: Vec<String>,
+}
+
+impl ChangedItem {
+    /// Returns the change of an item that is called `noun`, such as `gate`.
+    fn into_change(self, noun: &str) -> Change {
+        Change { kind: self.kind, what: format!("{noun} {}", self.name), how: self.how }
+    }
+}
+
+fn compare(old: &Declared, new: &Declared) -> Vec<ChangedItem> {
+    let change = |kind, name: &String, how| ChangedItem { kind, name: name.clone(), how };
     let kept = old.iter().filter_map(|(name, was)| match new.get(name) {
         None => Some(change(ChangeKind::Removed, name, Vec::new())),
         Some(is) => (was != is).then(|| change(ChangeKind::Changed, name, differences(was, is))),

@@ -11,9 +11,18 @@ const TOLD: usize = 20;
 /// first, one for the arms that are passed over, and an example of the gravest consequence.
 #[must_use]
 pub fn consequences_in_words(old: &RuleSet, new: &RuleSet, comparison: &Comparison) -> Vec<String> {
-    let weakened = rules::diff(old, new)
-        .into_iter()
-        .filter(|change| change.what.starts_with("invariant ") && change.kind != ChangeKind::Added);
+    let example = comparison.causes.first().and_then(|cause| cause.consequences.first()?.test.as_deref());
+    consequences_with_example(old, new, comparison, example)
+}
+
+/// Returns the [`consequences_in_words`] with this test as their example. Without one, each paragraph is a single line.
+pub(super) fn consequences_with_example(
+    old: &RuleSet,
+    new: &RuleSet,
+    comparison: &Comparison,
+    example: Option<&str>,
+) -> Vec<String> {
+    let weakened = rules::invariant_changes(old, new).into_iter().filter(|change| change.kind != ChangeKind::Added);
     let mut lines: Vec<_> = weakened.map(|change| change.to_string()).collect();
     let causes = &comparison.causes;
     lines.extend(causes.iter().take(TOLD).filter_map(line_of));
@@ -21,7 +30,7 @@ pub fn consequences_in_words(old: &RuleSet, new: &RuleSet, comparison: &Comparis
         lines.push(format!("and {} more", causes.len() - TOLD));
     }
     lines.extend(passed_over(causes));
-    if let Some(test) = causes.first().and_then(|cause| cause.consequences.first()?.test.as_ref()) {
+    if let Some(test) = example {
         lines.push(format!("such a host, as a test:\n    {}", test.replace('\n', "\n    ")));
     }
     match comparison.verdict {

@@ -5,7 +5,7 @@ use serde_yaml::Value;
 use store::PackFile;
 
 use super::{
-    consequences::consequences_in_words,
+    consequences::consequences_with_example,
     files::load_pack_files,
     proofs::compare_packs,
     shipped::{ShippedPack, is_script},
@@ -65,15 +65,14 @@ pub fn site_directory_of(whole: &[PackFile]) -> Result<Vec<PackFile>, Vec<String
 /// Returns what the site's directory would change. That is what the site has removed from the shipped pack.
 fn differences(whole: &rules::RuleSet, site: &rules::RuleSet) -> Vec<String> {
     let comparison = compare_packs(whole, site);
-    let is_invariant = |change: &rules::Change| change.what.starts_with("invariant ");
-    let mut invariants = rules::diff(whole, site).into_iter().filter(is_invariant);
+    let mut invariants = rules::invariant_changes(whole, site).into_iter();
     let mut lines = Vec::new();
     if let Some(change) = invariants.find(|change| change.kind == ChangeKind::Added) {
         lines.push(format!("you have removed the shipped {}", change.what));
     }
     if comparison.verdict != Sameness::Equivalent {
-        let consequences = consequences_in_words(whole, site, &comparison).into_iter();
-        let told = consequences.filter(|line| !line.contains('\n')).map(|line| line.replace(SHIPPED_DIR, ""));
+        let consequences = consequences_with_example(whole, site, &comparison, None).into_iter();
+        let told = consequences.map(|line| line.replace(SHIPPED_DIR, ""));
         lines.extend(told.map(|line| format!("without your edits, {line}")));
     }
     lines

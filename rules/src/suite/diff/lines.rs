@@ -8,6 +8,7 @@ use crate::ir::{
     expr::Expr,
     guard::{Polarity, Selection},
     health::Source,
+    invariant::Invariant,
     pack::{Arm, ComputedArgument, DeclaredState, Pack, Retained, StateKind, Verb},
     site::{SHIPPED_DIR, STEP_OVERDUE, STEP_RECORDS},
 };
@@ -50,18 +51,8 @@ impl fmt::Display for Line {
 
 type Describe = fn(&Pack) -> Declared;
 
-/// All kinds of declarations but states.
-pub(super) const OTHERS: [(&str, Describe); 25] = [
-    ("invariant", |pack| {
-        grouped(pack.invariants.iter().flat_map(|invariant| {
-            let events = invariant.events.iter().map(|event| Line::text(event.describe()));
-            let conditions = invariant.conditions.iter().map(|(guard, polarity)| match polarity {
-                Polarity::When => when(&guard.text),
-                Polarity::Unless => Line::text(format!("unless {}", guard.text)),
-            });
-            events.chain(conditions).map(|line| (format!("\"{}\"", invariant.name), line))
-        }))
-    }),
+/// All kinds of declarations but states and invariants.
+pub(super) const OTHERS: [(&str, Describe); 24] = [
     ("step", |pack| {
         grouped(pack.site.steps.iter().flat_map(|step| step.summary.iter().map(|line| (&step.name, Line::text(line)))))
     }),
@@ -127,6 +118,22 @@ pub(super) const OTHERS: [(&str, Describe); 25] = [
         grouped(all.map(|(action, (name, kind))| (action, Line::text(format!("{name} is {}", kind.describe())))))
     }),
 ];
+
+pub(super) fn invariants(pack: &Pack) -> Declared {
+    grouped(pack.invariants.iter().flat_map(|invariant| {
+        let events = invariant.events.iter().map(|event| Line::text(event.describe()));
+        let conditions = invariant.conditions.iter().map(|(guard, polarity)| match polarity {
+            Polarity::When => when(&guard.text),
+            Polarity::Unless => Line::text(format!("unless {}", guard.text)),
+        });
+        events.chain(conditions).map(|line| (invariant_name(invariant), line))
+    }))
+}
+
+/// Returns the name of an invariant in quotes, because it is a sentence.
+pub(super) fn invariant_name(invariant: &Invariant) -> String {
+    format!("\"{}\"", invariant.name)
+}
 
 fn grouped(lines: impl Iterator<Item = (impl ToString, Line)>) -> Declared {
     let mut declared = Declared::new();
