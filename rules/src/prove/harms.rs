@@ -197,7 +197,7 @@ impl<'a> Prover<'a> {
             Found::None => {}
             Found::Host(sketch) if self.is_reached(visit) => {
                 let sketch = if proof.sites.len() < SHORTENED_SITES { shortened(sketch, &is_harmed) } else { sketch };
-                let violation = self.violation(proof.harm.never(), visit, what, suspect.place, &sketch);
+                let violation = self.violation(proof.harm.never(), visit, &suspect.effect, suspect.place, &sketch);
                 examples.push(violation.clone());
                 search.add_site(proof, key, violation);
                 proof.doubts.retain(|known| !known.starts_with(&start_of_doubt));

@@ -198,7 +198,7 @@ impl<'a> Prover<'a> {
                         return Verdict::Violated(self.violation(
                             &invariant.name,
                             visit,
-                            what(),
+                            effect,
                             place,
                             &shortened(sketch, &is_violated),
                         ));
@@ -247,7 +247,10 @@ impl<'a> Prover<'a> {
     }
 
     pub(super) fn find(&mut self, visit: usize, bits: &[Bit], is_confirmed: &impl Fn(&Snapshot) -> bool) -> Found {
-        let Some(visit) = self.reach.visits.get(visit).filter(|_| !bits.contains(&NO)) else { return Found::None };
+        if bits.contains(&NO) {
+            return Found::None;
+        }
+        let Some(visit) = self.reach.visits.get(visit) else { return Found::None };
         let Some((behaviour, solver)) = self.reach.states.get_mut(visit.state) else { return Found::None };
         let all = [&visit.bits[..], bits].concat();
         find(self.logic, solver, behaviour.state.path.as_str(), &all, is_confirmed)
@@ -311,15 +314,23 @@ impl<'a> Prover<'a> {
         steps
     }
 
-    pub(super) fn violation(&self, title: &str, visit: usize, what: String, by: &Place, sketch: &Sketch) -> Violation {
+    pub(super) fn violation(
+        &self,
+        title: &str,
+        visit: usize,
+        effect: &Effect,
+        by: &Place,
+        sketch: &Sketch,
+    ) -> Violation {
         let mut steps = self.steps_to(visit);
         let mut way: Vec<_> = steps.iter().map(|step| step.what.clone()).collect();
         way.dedup();
         let state = self.reach.visits.get(visit).map_or(0, |visit| visit.state);
+        let what = format!("{} in {}", effect.describe(), self.rules.path_of(state));
         steps.push(WayStep { what: what.clone(), by: Some(by.clone()), from: state });
         let deeds = self.deeds.get(state).into_iter().flatten().filter(|(_, _, place, _)| *place == by);
-        // A line can have several effects, of which the words name one.
-        let deed = deeds.min_by_key(|(effect, ..)| !what.starts_with(&format!("{} in ", effect.describe())));
+        // A line can have several effects, and the forbidden one is preferred.
+        let deed = deeds.min_by_key(|(other, ..)| other != effect);
         let effect = deed.map(|(effect, ..)| effect.clone());
         let test = sketch.test(title, self.rules);
         let is_in_use = self.reach.visits.get(visit).is_some_and(|visit| visit.memory.is_in_use);
