@@ -5,6 +5,7 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
+    ops::Range,
     sync::Arc,
 };
 
@@ -35,6 +36,11 @@ pub(crate) enum Phase {
     Passed = 3,
 }
 
+impl Phase {
+    /// The values of a step's counter while the step runs. The step's arms and the controller's timers both ask this.
+    pub(crate) const RUNNING: Range<i64> = Self::Begun as i64..Self::Passed as i64;
+}
+
 /// A step of a site.
 #[derive(Debug)]
 pub(crate) struct SiteStep {
@@ -56,7 +62,7 @@ impl SiteStep {
     /// True if the step has begun to wait, and has neither passed nor ended.
     pub(crate) fn is_running(&self, host: &Snapshot) -> bool {
         let phase = host.state.counters.get(&*self.record).copied().unwrap_or_default();
-        self.limit.is_some() && (Phase::Begun as i64..Phase::Passed as i64).contains(&phase)
+        self.limit.is_some() && Phase::RUNNING.contains(&phase)
     }
 }
 

@@ -214,7 +214,7 @@ pub(crate) struct StepDecl {
     pub(crate) reason: Option<String>,
     /// Its limit in seconds, with the place of the verb.
     pub(crate) limit: Option<(i64, Place)>,
-    pub(crate) until: Option<GuardDecl>,
+    pub(crate) passes_when: Option<GuardDecl>,
     pub(crate) order: Option<ActionDecl>,
     pub(crate) asks_for: Option<Use>,
     /// The counter that it increments.

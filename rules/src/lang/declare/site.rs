@@ -86,7 +86,7 @@ fn steps(collector: &Collector, engine: &mut Engine) {
 
 fn work(collector: &Collector, engine: &mut Engine) {
     collector.on_with(engine, "passes_when", |to, ctx, chain: StepChain, closure: FnPtr| {
-        to.set_once(ctx, chain, |step| &mut step.until, guard(ctx, closure))
+        to.set_once(ctx, chain, |step| &mut step.passes_when, guard(ctx, closure))
     });
     collector.on_with(engine, "orders", |to, ctx, chain: StepChain, name: ImmutableString| {
         let order = to.called_action(ctx, &name, Map::new());

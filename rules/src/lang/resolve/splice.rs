@@ -64,12 +64,17 @@ impl Step {
         Expr::Record(Owner::Host, record, self.record.clone())
     }
 
+    fn counter_is_at_least(&self, value: i64) -> Expr {
+        Expr::apply(Op::GreaterEqual, [self.read(Record::Counter), Expr::Int(value)])
+    }
+
     fn has_reached(&self, phase: Phase) -> Expr {
-        Expr::apply(Op::GreaterEqual, [self.read(Record::Counter), Expr::Int(phase as i64)])
+        self.counter_is_at_least(phase as i64)
     }
 
     fn is_running(&self) -> Expr {
-        Expr::apply(Op::And, [self.has_reached(Phase::Begun), self.has_reached(Phase::Passed).not()])
+        let running = Phase::RUNNING;
+        Expr::apply(Op::And, [self.counter_is_at_least(running.start), self.counter_is_at_least(running.end).not()])
     }
 
     fn is_late(&self, limit: i64) -> Expr {

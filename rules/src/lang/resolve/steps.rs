@@ -117,10 +117,11 @@ impl Resolver<'_> {
     fn applies(&mut self, decl: &Named<StepDecl>, at: &Named<PlaceDecl>) -> Option<Guard> {
         let of_place = at.value.conditions.iter().map(|guard| (guard, Polarity::When));
         let own = decl.value.conditions.iter().map(|(guard, polarity)| (guard, *polarity));
-        let until = decl.value.until.iter().filter(|_| !decl.value.is_once).map(|guard| (guard, Polarity::Unless));
+        let passes_when = if decl.value.is_once { None } else { decl.value.passes_when.as_ref() };
+        let has_not_passed = passes_when.map(|guard| (guard, Polarity::Unless));
         let mut conditions = Vec::new();
         let mut texts = Vec::new();
-        for (guard, polarity) in of_place.chain(own).chain(until) {
+        for (guard, polarity) in of_place.chain(own).chain(has_not_passed) {
             let guard = self.host_guard(guard)?;
             self.check_facts(&guard.expr, &guard.place, at);
             conditions.push(guard.condition(polarity));
@@ -147,7 +148,7 @@ impl Resolver<'_> {
 
     fn counting(&mut self, decl: &Named<StepDecl>, counter: &Use, rules: &Pack) -> Option<Work> {
         let step = &decl.value;
-        let waits = step.until.is_some() || step.limit.is_some() || step.reason.is_some() || step.passes_at_limit;
+        let waits = step.passes_when.is_some() || step.limit.is_some() || step.reason.is_some() || step.passes_at_limit;
         if waits || step.order.is_some() || step.asks_for.is_some() || step.times.is_some() {
             self.diagnostics.error("step", &decl.place, "a step that counts does nothing else", "write two steps");
         }
@@ -164,7 +165,7 @@ impl Resolver<'_> {
 
     fn asking(&mut self, decl: &Named<StepDecl>, what: &Use, at: &str, blocks: &[Block]) -> Option<Work> {
         let step = &decl.value;
-        if step.until.is_some() || step.order.is_some() {
+        if step.passes_when.is_some() || step.order.is_some() {
             let message = "a step that asks for something neither waits nor orders work";
             self.diagnostics.error("step", &decl.place, message, "write two steps");
         } else if step.limit.is_some() || step.passes_at_limit {
@@ -199,11 +200,14 @@ impl Resolver<'_> {
         if let Some((_, place)) = &step.times {
             self.diagnostics.error("misplaced-verb", place, "`times` is for `asks_for`", "remove it");
         }
-        if step.until.is_none() && step.order.is_none() && !step.passes_at_limit && step.conditions.is_empty() {
+        if step.passes_when.is_none() && step.order.is_none() && !step.passes_at_limit && step.conditions.is_empty() {
             let hint = "add `.passes_when(|h| …)`, `.orders(…)`, `.asks_for(…)` or `.passes_at_limit()`";
             self.diagnostics.error("step", &decl.place, format!("no host would ever pass step `{name}`"), hint);
         }
-        let lasting_condition = step.until.as_ref().filter(|_| step.is_once).and_then(|guard| self.host_guard(guard));
+        let lasting_condition = match &step.passes_when {
+            Some(guard) if step.is_once => self.host_guard(guard),
+            _ => None,
+        };
         if let Some(guard) = &lasting_condition {
             self.check_facts(&guard.expr, &guard.place, at);
         }
@@ -231,7 +235,7 @@ impl Resolver<'_> {
                 .as_ref()
                 .is_some_and(|order| rules.declared_impact(&order.name.name) != Impact::Harmless),
             order,
-            has_condition: step.until.is_some(),
+            has_condition: step.passes_when.is_some(),
             lasting_condition,
             passes_at_limit: step.passes_at_limit,
         })
