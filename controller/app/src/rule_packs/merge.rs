@@ -42,7 +42,8 @@ pub(super) fn merge_packs(base: &[PackFile], own: &[PackFile], shipped: &[PackFi
 }
 
 /// Returns the text that each file has after these merges, by its path.
-pub(super) fn texts_after<'a>(own: &'a [PackFile], merges: &'a [FileMerge]) -> BTreeMap<&'a str, &'a str> {
+#[must_use]
+pub fn texts_after<'a>(own: &'a [PackFile], merges: &'a [FileMerge]) -> BTreeMap<&'a str, &'a str> {
     let mut texts: BTreeMap<&str, &str> = own.iter().map(|file| (file.path.as_str(), file.text.as_str())).collect();
     for FileMerge { path, outcome } in merges {
         match outcome {

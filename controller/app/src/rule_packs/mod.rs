@@ -75,7 +75,7 @@ pub use first_release::turn_unset_switches_off;
 pub use handle::{RulePacks, RuleSettings};
 pub use last_offer::LastOffer;
 pub use layers::{is_shipped_layer, with_shipped_layer};
-pub use merge::{FileMerge, MergeOutcome};
+pub use merge::{FileMerge, MergeOutcome, texts_after};
 pub use proofs::{NO_LONGER_PROVED, Proofs, compare_packs};
 pub use proposal::{Proposal, Verdict};
 pub(crate) use queries::without_timer;
@@ -164,7 +164,9 @@ impl RulePacks {
         let (verdict, rules) = self.judge(&proposal).await?;
         self.note_offer(author, &verdict, rules.as_ref());
         let Some(rules) = rules else { return Ok(self.refused(verdict)) };
-        if let Some(objection) = verdict.objection.clone().filter(|_| !proposal.force) {
+        if !proposal.force
+            && let Some(objection) = verdict.objection.clone()
+        {
             return Ok(self.refused(Verdict { refusal: Some(objection), ..verdict }));
         }
         if author.is_some() {

@@ -9,7 +9,7 @@ use std::{
 
 use app::{
     FileMerge, MergeOutcome, ShippedPack,
-    rule_packs::{TestRun, extension_of, site_directory_of},
+    rule_packs::{TestRun, extension_of, site_directory_of, texts_after},
 };
 use atomic_write_file::AtomicWriteFile;
 use serde::Serialize;
@@ -120,15 +120,19 @@ impl Upgrade {
     /// Returns a whole pack with the corrections of this release, as a site's directory if that is asked for.
     fn upgrade_pack(&self, own: &[PackFile]) -> Result<(Files, Report), Failure> {
         let origin = self.origin(own)?;
-        let (merged, conflicts) = merged(by_path(own.to_vec()), origin.upgrade(own));
-        let kept_functions = origin.kept_functions(&pack_files(&merged));
-        let report = Report { from: origin.release(), conflicts, kept_functions, ..Report::default() };
+        let (merged, conflicts) = merged(own, &origin.upgrade(own));
+        let report = Report {
+            from: origin.release(),
+            conflicts: conflicts.iter().map(|conflict| format!("{}: {}", conflict.path, conflict.why)).collect(),
+            kept_functions: origin.kept_functions(&pack_files(&merged)),
+            ..Report::default()
+        };
         if !self.to_site_directory {
             return Ok((merged, report));
         }
-        let split = match report.conflicts.as_slice() {
+        let split = match conflicts.as_slice() {
             [] => site_directory_of(&pack_files(&merged)),
-            conflicts => Err(conflicts.iter().map(|conflict| first_upgrade(conflict)).collect()),
+            conflicts => Err(conflicts.iter().map(first_upgrade).collect()),
         };
         let files = split.map_err(|obstacles| {
             let dir = self.dir.display();
@@ -158,19 +162,20 @@ impl Upgrade {
         let release = ShippedPack::CURRENT_RELEASE;
         let verdict = if report.passed { "passes its tests and proofs" } else { "NEEDS CORRECTIONS" };
         let mut lines = vec![format!("{dir} {verdict} with the rules of release {release}")];
-        match report.from.filter(|_| !report.changed.is_empty() || !report.conflicts.is_empty()) {
+        let is_up_to_date = report.changed.is_empty() && report.conflicts.is_empty();
+        match report.from {
             _ if report.is_site_directory => lines.push(match (report.changed.is_empty(), self.dry_run) {
                 (true, _) => format!("{dir} is up to date: it extends release {release}"),
                 (false, true) => format!("{dir} would have only the site's files, and extend release {release}"),
                 (false, false) => format!("{dir} has only the site's files, and now extends release {release}"),
             }),
-            Some(release) => {
+            Some(release) if !is_up_to_date => {
                 let verb = if self.dry_run { "would change" } else { "changed" };
                 let count = report.changed.len();
                 lines.push(report.diff.clone());
                 lines.push(format!("{dir} comes from release {release}; files that {verb}: {count}"));
             }
-            None => lines.push(format!(
+            _ => lines.push(format!(
                 "{dir} is up to date with the shipped rules; `--from RELEASE --dry-run` shows corrections that you have \
                  declined in a conflict"
             )),
@@ -191,34 +196,36 @@ impl Upgrade {
     }
 }
 
-/// The files after a merge, and its conflicts.
-fn merged(mut files: Files, merges: Vec<FileMerge>) -> (Files, Vec<String>) {
+/// A file about which the operator has to decide.
+struct Conflict {
+    path: String,
+    why: String,
+}
+
+/// Returns the files after a merge, and its conflicts. A change that has no file to go into is written as a patch.
+fn merged(own: &[PackFile], merges: &[FileMerge]) -> (Files, Vec<Conflict>) {
+    let texts = texts_after(own, merges).into_iter();
+    let mut files: Files = texts.map(|(path, text)| (path.to_owned(), text.to_owned())).collect();
     let mut conflicts = Vec::new();
     for FileMerge { path, outcome } in merges {
-        match outcome {
-            MergeOutcome::Merged(text) => drop(files.insert(path, text)),
-            MergeOutcome::Removed => drop(files.remove(&path)),
-            MergeOutcome::Conflict(text) => {
-                conflicts.push(format!("{path}: it has markers; `ours` are your lines, `theirs` the shipped ones"));
-                files.insert(path, text);
-            }
-            MergeOutcome::KeptEdited => {
-                conflicts.push(format!("{path}: it is no longer shipped, but stays since you have edited it"));
-            }
+        let why = match outcome {
+            MergeOutcome::Merged(_) | MergeOutcome::Removed => continue,
+            MergeOutcome::Conflict(_) => "it has markers; `ours` are your lines, `theirs` the shipped ones".to_owned(),
+            MergeOutcome::KeptEdited => "it is no longer shipped, but stays since you have edited it".to_owned(),
             // Whoever has deleted tests does not need their changes.
-            MergeOutcome::NotApplied(_) if path.starts_with("tests/") => {}
+            MergeOutcome::NotApplied(_) if path.starts_with("tests/") => continue,
             MergeOutcome::NotApplied(patch) => {
-                conflicts.push(format!("{path}: you have deleted or renamed it; its changes are in {path}.rej"));
-                files.insert(format!("{path}.rej"), patch);
+                files.insert(format!("{path}.rej"), patch.clone());
+                format!("you have deleted or renamed it; its changes are in {path}.rej")
             }
-        }
+        };
+        conflicts.push(Conflict { path: path.clone(), why });
     }
     (files, conflicts)
 }
 
 /// Words a conflict of the merge as an obstacle, for a pack that has not been written.
-fn first_upgrade(conflict: &str) -> String {
-    let path = conflict.split(':').next().unwrap_or_default();
+fn first_upgrade(Conflict { path, .. }: &Conflict) -> String {
     format!(
         "{path}: your edit conflicts with this release; upgrade without --to-site-directory, and resolve that first"
     )
