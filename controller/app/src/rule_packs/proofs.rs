@@ -162,24 +162,32 @@ struct Words<'a> {
 impl Words<'_> {
     fn fault(&self, inheritance: &Inheritance<'_>) -> Diagnostic {
         let unedited = inheritance.pack().unwrap_or(self.rules);
+        let compared = self.violation.compared_with(unedited);
         let hint = format!(
             "{}\nthe way there:\n{}\nsuch a host, as a test of what the rules do now:\n{}",
             self.advice,
-            self.violation.compared_with(unedited).way_in_words(self.rules, unedited),
-            self.violation.test
+            compared.way_in_words(self.rules, unedited),
+            compared.test
         );
-        self.at_edited_line(unedited, "violated", hint)
+        self.at_edited_line(&compared, unedited, "violated", hint)
     }
 
     /// The baseline has the violation too, so only the shipped pack can tell which line is the site's own.
     fn warning(&self, check: &'static str, inheritance: &Inheritance<'_>) -> Diagnostic {
+        let unedited = inheritance.origin().unwrap_or(self.rules);
         let hint = format!("it is not new, so the pack is not refused; {}", self.advice);
-        self.at_edited_line(inheritance.origin().unwrap_or(self.rules), check, hint)
+        self.at_edited_line(&self.violation.compared_with(unedited), unedited, check, hint)
     }
 
-    fn at_edited_line(&self, unedited: &RuleSet, check: &'static str, hint: String) -> Diagnostic {
-        let Violation { what, by, .. } = self.violation;
-        let violation = self.violation.compared_with(unedited);
+    /// Returns the diagnostic for a violation that has been [compared with](Violation::compared_with) `unedited`.
+    fn at_edited_line(
+        &self,
+        violation: &Violation,
+        unedited: &RuleSet,
+        check: &'static str,
+        hint: String,
+    ) -> Diagnostic {
+        let Violation { what, by, .. } = violation;
         if let Some(invariant) = self.invariant
             && unedited.hash() != self.rules.hash()
             && !violation.needs_edit(self.rules, unedited)
