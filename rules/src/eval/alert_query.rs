@@ -165,6 +165,7 @@ fn prepare(parts: &[Part], pattern: &AlertPattern, reports: &Arc<Reports>) -> Op
                 PreparedSource::Dpus(prepare(&reports.reports.get(*inner)?.parts, pattern, reports)?.into())
             }
         };
+        let unclassified = compiled(part.unclassified.as_ref(), reports)?;
         prepared.push(PreparedPart {
             source,
             instead: part.instead,
@@ -173,7 +174,7 @@ fn prepare(parts: &[Part], pattern: &AlertPattern, reports: &Arc<Reports>) -> Op
                 only: part.only.clone(),
                 except: part.except.clone(),
                 when: compiled(part.when.as_ref(), reports)?,
-                unclassified: compiled(part.unclassified.as_ref(), reports)?.filter(|_| pattern.by_class()),
+                unclassified: if pattern.by_class() { unclassified } else { None },
             }),
         });
     }

@@ -127,9 +127,12 @@ impl Preparing<'_> {
         let (mut may_apply, mut last) = (Vec::new(), None);
         for arm in arms {
             let (whole, opening) = (self.may_apply(arm)?, self.opening(arm));
-            match opening.as_ref().filter(|_| opening == last) {
-                Some(shared) => *may_apply.last_mut()? = shared.answers(true, Unknown::Yes, self.reports)?,
-                None => may_apply.push(whole),
+            if opening == last
+                && let Some(shared) = &opening
+            {
+                *may_apply.last_mut()? = shared.answers(true, Unknown::Yes, self.reports)?;
+            } else {
+                may_apply.push(whole);
             }
             last = opening;
         }
@@ -163,8 +166,7 @@ impl PreparedState {
         compiled: &mut Vec<Arc<AnyStateArms>>,
     ) -> Self {
         let in_state = Preparing { path: Some(&state.path), pack, reports: &pack.reports, timed_reports };
-        // A DPU can be in another state than its host.
-        let own = Preparing { path: Some(&state.path).filter(|_| !state.of_dpu), ..in_state };
+        let own = Preparing { path: state.path_of_host(), ..in_state };
         let any = in_state.any_state(&state.any_arms, compiled);
         let mut timed = any.timed.clone();
         own.timed(&state.arms, &mut timed);

@@ -87,6 +87,14 @@ pub(crate) struct DeclaredState {
     pub(crate) reads: ReadSet,
 }
 
+impl DeclaredState {
+    /// Returns the state that the host is in when these arms are tried. That is not known for a state of DPUs, because a
+    /// DPU can be in another state than its host.
+    pub(crate) fn path_of_host(&self) -> Option<&StatePath> {
+        if self.of_dpu { None } else { Some(&self.path) }
+    }
+}
+
 /// One arm of a state or of a rule for any state.
 #[derive(Debug)]
 pub(crate) struct Arm {

@@ -17,7 +17,9 @@ const WHOLE_PACK: &str = "only a whole pack can change that; docs/site-rules.md 
 
 /// Adds what a site may declare to the shipped declarations, and reports the rest.
 pub(super) fn lay_over(shipped: &mut Declarations, site: Declarations, diagnostics: &mut Diagnostics) {
-    if let Some(extends) = site.extends.first().filter(|_| !site.initial.is_empty()) {
+    if !site.initial.is_empty()
+        && let Some(extends) = site.extends.first()
+    {
         let message = "this directory has a whole pack, which extends no other";
         let hint = "remove this line, or move the file to a directory of `sitectl rules new`";
         diagnostics.error("site-file", &extends.place, message, hint);

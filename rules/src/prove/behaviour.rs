@@ -143,10 +143,10 @@ impl<'a> Behaviour<'a> {
 
     /// The encoder and the DPUs of an arm's guards.
     pub(super) fn encoder(&self, is_for_dpu: bool) -> (&Encoder<'a>, Bound) {
-        match self.of_dpu.as_ref().filter(|_| is_for_dpu) {
-            Some(encoder) => (encoder, bind(UNBOUND, 0, 0)),
-            None => (&self.of_host, UNBOUND),
+        if is_for_dpu && let Some(encoder) = &self.of_dpu {
+            return (encoder, bind(UNBOUND, 0, 0));
         }
+        (&self.of_host, UNBOUND)
     }
 
     /// Tries arms on the hosts that come so far. Returns those to which none applies.

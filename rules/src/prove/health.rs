@@ -40,7 +40,8 @@ impl Encoder<'_> {
         // `found.no` also says that the search has come so far, unless a part has replaced all others.
         let mut going = YES;
         for part in &report.parts {
-            let when = guard(part.when.as_ref().filter(|_| !matches!(part.source, Source::Dpus(_))), YES);
+            let condition = if matches!(part.source, Source::Dpus(_)) { None } else { part.when.as_ref() };
+            let when = guard(condition, YES);
             let unclassified = guard(part.unclassified.as_ref(), NO);
             let (present, inside) = self.search_part(part, query, unclassified.no, bound);
             let (reached, has_class) = (logic.and(going, when.yes), logic.or(unclassified.yes, unclassified.no));

@@ -139,9 +139,11 @@ impl Memory {
     fn after_actions(&self, taken: &Taken<'_>, may_fail: bool) -> BTreeSet<Self> {
         let mut all = BTreeSet::from([self.clone()]);
         for action in &taken.arm.actions {
-            let done = all.iter().cloned().map(|memory| memory.after_action(&action.name, taken));
-            let undone = all.iter().filter(|_| may_fail || action.on_failure == OnFailure::Ignore).cloned();
-            all = done.chain(undone).collect();
+            let done = all.iter().cloned().map(|memory| memory.after_action(&action.name, taken)).collect();
+            let undone = std::mem::replace(&mut all, done);
+            if may_fail || action.on_failure == OnFailure::Ignore {
+                all.extend(undone);
+            }
         }
         all
     }
@@ -335,7 +337,9 @@ impl<'a> Reach<'a> {
     }
 
     fn spread(&mut self, mut next: usize) {
-        while let Some(visit) = self.visits.get(next).filter(|_| !self.subject.logic.is_spent()) {
+        while !self.subject.logic.is_spent()
+            && let Some(visit) = self.visits.get(next)
+        {
             self.leave(next, visit.state, &visit.memory.clone());
             next += 1;
         }
@@ -402,7 +406,7 @@ impl<'a> Reach<'a> {
     /// The visits that lead to one, from the start on.
     pub(super) fn way_to(&self, visit: usize) -> Vec<&Visit<'a>> {
         let before = |visit: &&Visit<'a>| {
-            self.visits.get(visit.from.0).filter(|_| !matches!(visit.from.1, Step::Start | Step::Assumed))
+            if matches!(visit.from.1, Step::Start | Step::Assumed) { None } else { self.visits.get(visit.from.0) }
         };
         let mut way: Vec<_> = std::iter::successors(self.visits.get(visit), before).collect();
         way.reverse();
@@ -443,7 +447,9 @@ fn successors(pack: &Pack, state: usize, memory: &Memory, taken: &Taken<'_>) -> 
         Verb::Go(to) if *is_for_dpu => targets = vec![to],
         Verb::Go(to) | Verb::HostGo(to) => {
             decided.notes = noted(keep(&memory.notes, to), &arm.notes);
-            decided.failure = arm.cause.clone().or(decided.failure.filter(|_| !arm.clears_failure));
+            if arm.cause.is_some() || arm.clears_failure {
+                decided.failure.clone_from(&arm.cause);
+            }
             targets = [to].into_iter().chain(arm.split.as_ref().and_then(|(_, others)| *others)).collect();
             // DPUs that stay where they are go on with what is remembered now.
             let stay = pack.states.get(to).is_some_and(|to| to.of_dpu)

@@ -70,7 +70,9 @@ impl Sketch {
             None => format!("{owner}_replace"),
         };
         let alerts = self.0.entry(key(&["health", &name, "alerts"])).or_insert(Yaml::Sequence(Vec::new()));
-        if let Some(alerts) = alerts.as_sequence_mut().filter(|_| probe.is_some() || class.is_some()) {
+        if (probe.is_some() || class.is_some())
+            && let Some(alerts) = alerts.as_sequence_mut()
+        {
             let alert = [("id", probe.unwrap_or("Other").into()), ("classifications", Vec::from_iter(class).into())];
             alerts
                 .push(Yaml::Mapping(alert.into_iter().map(|(key, value): (&str, Yaml)| (key.into(), value)).collect()));

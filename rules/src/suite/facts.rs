@@ -107,8 +107,10 @@ fn set(area: &mut Mapping, kind: &str, name: &str, value: &Yaml, snapshot: &Snap
         return Err(format!("there is no fact `{kind}.{name}` that can be set{hint}"));
     };
     let own = area.get("state_since").and_then(Yaml::as_u64);
-    let own = own.filter(|_| relation == Relation::AfterOwnState);
-    let entered = own.unwrap_or(snapshot.state.since);
+    let entered = match own {
+        Some(since) if relation == Relation::AfterOwnState => since,
+        _ => snapshot.state.since,
+    };
     let at = match (relation, value) {
         (Relation::Age, Yaml::Null) => None,
         (Relation::Age, value) => Some(ago(&format!("{kind}.{name}"), value, snapshot.now)?),

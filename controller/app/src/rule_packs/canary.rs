@@ -75,8 +75,13 @@ impl RulePacks {
             return Err(CanaryError::AlreadyActive);
         }
         verdict.canary_hosts = hosts.iter().map(|record| record.host.name.clone()).collect();
-        let Some(rules) = rules.filter(|_| !proposal.dry_run) else { return Ok(verdict) };
-        if let Some(objection) = verdict.objection.clone().filter(|_| !proposal.force) {
+        if proposal.dry_run {
+            return Ok(verdict);
+        }
+        let Some(rules) = rules else { return Ok(verdict) };
+        if !proposal.force
+            && let Some(objection) = verdict.objection.clone()
+        {
             return Ok(Verdict { refusal: Some(objection), ..verdict });
         }
         let hosts: BTreeSet<_> = hosts.iter().map(|record| record.host.id.clone()).collect();

@@ -24,9 +24,9 @@ fn draw(fault: &Diagnostic, sources: &BTreeMap<Arc<str>, Arc<str>>, colours: boo
         diagnostic = diagnostic.with_label(LabeledSpan::new(None, start, length));
     }
     let report = Report::new(diagnostic);
-    let report = match source.filter(|_| span.is_some()) {
-        Some(text) => report.with_source_code(NamedSource::new(&fault.place.file, text.to_string())),
-        None => report,
+    let report = match source {
+        Some(text) if span.is_some() => report.with_source_code(NamedSource::new(&fault.place.file, text.to_string())),
+        _ => report,
     };
     let mut drawn = String::new();
     match handler.render_report(&mut drawn, report.as_ref()) {

@@ -26,7 +26,7 @@ pub(super) fn successor(files: &[PackFile]) -> Option<Vec<PackFile>> {
         scripts
     };
     let is_unedited = scripts(files) == scripts(&ShippedPack::of_release(RELEASE)?.files());
-    ShippedPack::of_release(NEXT_RELEASE).filter(|_| is_unedited).map(ShippedPack::files)
+    if is_unedited { ShippedPack::of_release(NEXT_RELEASE).map(ShippedPack::files) } else { None }
 }
 
 /// Turns off the switches that a site has to set today, and that were off in the first release unless it set them.

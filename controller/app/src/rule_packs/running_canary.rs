@@ -110,7 +110,7 @@ impl Canary {
     }
 
     pub(super) fn host(&self, record: &HostRecord, trouble: Option<String>) -> CanaryHost {
-        let since = self.seen().troubled.get(&record.host.id).copied().filter(|_| trouble.is_some());
+        let since = if trouble.is_some() { self.seen().troubled.get(&record.host.id).copied() } else { None };
         CanaryHost {
             id: record.host.id.clone(),
             name: record.host.name.clone(),
@@ -144,7 +144,7 @@ impl Canary {
             return Some(format!("has failed: {cause}"));
         }
         let is_excused = self.stored.excused.contains(&record.host.id) && !self.has_moved(record);
-        let own = own_trouble(record, snapshot, &self.rules).filter(|_| !is_excused);
+        let own = if is_excused { None } else { own_trouble(record, snapshot, &self.rules) };
         let held_up = || {
             let Decision::Wait(wait) = self.rules.decision(snapshot) else { return None };
             let instead = match active.decision(snapshot) {

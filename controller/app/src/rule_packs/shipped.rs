@@ -104,7 +104,10 @@ impl ShippedPack {
         let file = |file: &include_dir::File<'_>| {
             let path = file.path().strip_prefix(self.0.path()).ok()?.to_str()?;
             let is_in_pack = is_script(path) || path.starts_with("tests/") && path.ends_with(".yaml");
-            Some(PackFile { path: path.to_owned(), text: file.contents_utf8().filter(|_| is_in_pack)?.to_owned() })
+            if !is_in_pack {
+                return None;
+            }
+            Some(PackFile { path: path.to_owned(), text: file.contents_utf8()?.to_owned() })
         };
         let mut files: Vec<_> = self.0.files().chain(self.0.dirs().flat_map(Dir::files)).filter_map(file).collect();
         files.sort_by(|one, other| one.path.cmp(&other.path));

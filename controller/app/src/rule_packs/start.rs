@@ -233,7 +233,9 @@ impl RulePacks {
             }
             Ok(_) => (stored.base != active.hash()).then_some("the rules that it was tried against were replaced"),
         };
-        if let Some(why) = obstacle.filter(|_| stored.end.is_none()) {
+        if stored.end.is_none()
+            && let Some(why) = obstacle
+        {
             warn!(hash = stored.hash, why, "the canary is reverted");
             stored = self.revert_unstarted(&stored, why).await?;
         }

@@ -44,9 +44,9 @@ impl Graph {
         let format =
             if matches!((self.draw, format), (Some(Drawing::Svg), Format::Table)) { Format::Svg } else { format };
         let mut controller = if self.site || self.live { Some(controller.connect().await?) } else { None };
-        let rules = match controller.as_mut().filter(|_| self.site) {
-            Some(controller) => active_rules(controller).await?,
-            None => self.pack.load()?,
+        let rules = match &mut controller {
+            Some(controller) if self.site => active_rules(controller).await?,
+            _ => self.pack.load()?,
         };
         let scope = match &self.top {
             Some(top) => MapScope::Within(top),

@@ -112,7 +112,8 @@ impl Test {
         let faults = proofs.check(&rules).err().unwrap_or_default().diagnostics;
         let text = match format {
             Format::Junit => {
-                let untested = result.untested.iter().filter(|_| self.covered).map(|arm| CaseResult {
+                let missed_arms = if self.covered { result.untested.as_slice() } else { &[] };
+                let untested = missed_arms.iter().map(|arm| CaseResult {
                     file: "coverage".to_owned(),
                     name: arm.at.clone(),
                     failure: Some(format!("no test reaches {} in {}", arm.arm, arm.state)),

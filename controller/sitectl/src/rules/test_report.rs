@@ -12,7 +12,7 @@ const SHOWN: usize = 5;
 pub(super) fn text(result: &SuiteResult, is_filtered: bool) -> String {
     let mut groups: BTreeMap<(Option<&str>, Option<&str>), Vec<&CaseResult>> = BTreeMap::new();
     for case in result.cases.iter().filter(|case| case.failure.is_some()) {
-        let fault = case.failure.as_deref().filter(|_| case.decided_by.is_none());
+        let fault = if case.decided_by.is_none() { case.failure.as_deref() } else { None };
         groups.entry((case.decided_by.as_deref(), fault)).or_default().push(case);
     }
     let mut groups = Vec::from_iter(groups);
@@ -37,8 +37,10 @@ pub(super) fn text(result: &SuiteResult, is_filtered: bool) -> String {
     }
     let (cases, failed) = (result.cases.len(), groups.iter().map(|(_, cases)| cases.len()).sum::<usize>());
     // Failed cases no longer reach their arms, which is no news.
-    for arm in result.untested.iter().filter(|_| failed == 0) {
-        lines.push(format!("no test reaches {}: {} in {}", arm.at, arm.arm, arm.state));
+    if failed == 0 {
+        for arm in &result.untested {
+            lines.push(format!("no test reaches {}: {} in {}", arm.at, arm.arm, arm.state));
+        }
     }
     let reached = format!("; {} of {} arms reached", result.arms - result.untested.len(), result.arms);
     lines.push(format!("{cases} tests, {failed} failed{}", if is_filtered { "" } else { &reached }));

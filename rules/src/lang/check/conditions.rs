@@ -176,8 +176,7 @@ struct ArmConditions<'r> {
 
 impl<'r> ArmConditions<'r> {
     fn of(arm: &'r Arm, state: &DeclaredState, rules: &Pack) -> Self {
-        // A DPU can be in another state than its host.
-        let here = Specialise { path: Some(&state.path).filter(|_| !state.of_dpu), reports: &rules.reports };
+        let here = Specialise { path: state.path_of_host(), reports: &rules.reports };
         let expr = |guard: &Guard, polarity| canonical(&here.expr(&guard.condition(polarity)));
         let conditions = arm.conditions.iter().map(|(guard, polarity)| (&guard.place, expr(guard, *polarity)));
         let gate = match arm.verb {

@@ -130,7 +130,10 @@ fn cycles(rules: &Pack, diagnostics: &mut Diagnostics) {
     for cycle in cycles_of(exits.len(), |number| Some(exit_of(&number)?.to)) {
         let exits = || cycle.iter().filter_map(exit_of);
         let can_end = exits().any(|exit| exit.is_last_resort) && exits().any(|exit| changes(exit.arm));
-        let Some(last) = exits().next_back().filter(|_| !can_end) else { continue };
+        if can_end {
+            continue;
+        }
+        let Some(last) = exits().next_back() else { continue };
         let states = cycle.iter().take(SHOWN_STATES).filter_map(|number| rules.states.get(*number));
         let path = states.map(|state| state.path.as_str()).collect::<Vec<_>>().join(" -> ");
         let message = match cycle.len().saturating_sub(SHOWN_STATES) {

@@ -131,7 +131,7 @@ fn never_above_one(rules: &Pack, diagnostics: &mut Diagnostics) {
 fn always_absent(rules: &Pack, diagnostics: &mut Diagnostics) {
     let mut asked: BTreeMap<(&Place, RecordKind, Arc<str>), (&DeclaredState, bool)> = BTreeMap::new();
     for state in &rules.states {
-        let here = Specialise { path: Some(&state.path).filter(|_| !state.of_dpu), reports: &rules.reports };
+        let here = Specialise { path: state.path_of_host(), reports: &rules.reports };
         for guard in
             rules.arms_in(state).flat_map(|arm| conditions(arm, rules)).filter(|guard| !guard.reads.records.is_empty())
         {

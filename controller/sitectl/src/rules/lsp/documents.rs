@@ -119,7 +119,7 @@ impl Documents {
             warnings.retain(|warning| !warning.place.file.is_empty() || !missing_purposes.contains(warning));
             proofs.check(&rules)
         });
-        let faults = checked.err().filter(|_| !sources.is_empty()).unwrap_or_default().diagnostics;
+        let faults = if sources.is_empty() { Vec::new() } else { checked.err().unwrap_or_default().diagnostics };
         let mut errors: BTreeMap<PathBuf, Vec<Value>> = BTreeMap::new();
         let all = faults
             .into_iter()

@@ -80,7 +80,7 @@ pub(super) fn declarations(text: &str) -> Vec<Declaration<'_>> {
         let is_commented = statements.last().is_some_and(|last| last.iter().all(|it| it.kind == TokenKind::Comment));
         let begins = has_ended || (token.kind == TokenKind::Word && is_leftmost(token) && !is_commented);
         // A comment belongs to what follows it directly.
-        let last = statements.last().and_then(|last| last.last()).filter(|_| is_commented);
+        let last = if is_commented { statements.last().and_then(|last| last.last()) } else { None };
         let gap = last.and_then(|last| text.get(last.span.end..token.span.start)).unwrap_or_default();
         if begins || gap.matches('\n').count() > 1 || last.is_some_and(|last| !is_leftmost(last)) {
             statements.push(Vec::new());
