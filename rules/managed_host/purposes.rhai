@@ -43,6 +43,8 @@ purpose("planned_work", ["Maintenance", "HostUpdateInProgress"]);
 purpose("tenant_issue", "TenantReportedIssue");
 purpose("unclean_port", "IbCleanupPending");
 purpose("fenced_dpu", "NeverGivenVersion");
+purpose("unproven_firmware", "FirmwareUnproven");
+purpose("settling", "PostConfigCheckWait");
 
 // Classifications. Agents and monitors report these names, so add your own beside them.
 purpose("out_of_service", "PreventAllocations");

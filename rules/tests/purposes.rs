@@ -103,6 +103,17 @@ fn a_classification_beside_the_reported_one_is_raised_if_it_comes_first() {
 }
 
 #[test]
+fn no_declaration_makes_a_fault_of_the_alert_with_which_agents_settle() {
+    for (lines, is_own_settling) in
+        [("", false), (r#"purpose("settling", []);"#, false), (r#"purpose("settling", "Complaint");"#, true)]
+    {
+        let rules = with(lines);
+        assert!(rules.purposes().is_settling("PostConfigCheckWait"), "{lines}");
+        assert_eq!(rules.purposes().is_settling("Complaint"), is_own_settling, "{lines}");
+    }
+}
+
+#[test]
 fn a_pack_keeps_its_own_function_named_purpose() {
     let rules =
         with(r#"fn purpose(h) { h.instance.present } boots("disk", |h| purpose(h)); purpose("deletion", "Ready");"#);

@@ -138,4 +138,8 @@ purposes! {
     HoldsHost, "holds_host", Classification, ["PreventHostStateChanges"];
     /// Metrics and the web page count the host as one that nobody is paged about.
     NoPaging, "no_paging", Classification, ["SuppressExternalAlerting"];
+    /// The controller refuses an allocation with this alert while a host has yet to prove its new firmware.
+    UnprovenFirmware, "unproven_firmware", Probe, ["FirmwareUnproven"];
+    /// A DPU has this alert for a while after a change, which is no fault. The default always counts, as agents report it.
+    Settling, "settling", Probe, ["PostConfigCheckWait"];
 }

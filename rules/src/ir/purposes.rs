@@ -33,6 +33,13 @@ impl Purposes {
         self.includes(purpose, name) || purpose.is_default_of(name)
     }
 
+    /// True if an alert of this probe only says that a DPU checks its new configuration. Agents report the default name
+    /// under every pack, so a declaration can only add to it.
+    #[must_use]
+    pub fn is_settling(&self, probe: &str) -> bool {
+        self.includes_with_defaults(Purpose::Settling, probe)
+    }
+
     /// True if a host or its DPUs are updated in this state.
     #[must_use]
     pub fn is_update(&self, state: &str) -> bool {

@@ -12,7 +12,7 @@ use super::{
     active_rules::ActiveRules,
     availability::{Availability, availability, describe_alert},
 };
-use crate::{facts, status::dpu_health::SETTLING_PROBE};
+use crate::facts;
 
 /// Answers questions about a host by the rules that decide it, for requests that need an immediate response.
 #[derive(Debug, Clone)]
@@ -213,7 +213,7 @@ impl RuleQueries {
         let rules = self.rules.of(host);
         let (alert, _) = rules.prevented_by(what, &self.snapshot_now(host))?;
         let message = alert.tenant_message.unwrap_or_default();
-        if message.is_empty() && alert.id == SETTLING_PROBE {
+        if message.is_empty() && rules.purposes().is_settling(&alert.id) {
             return Some("the network is checking its new configuration".to_owned());
         }
         Some(message)

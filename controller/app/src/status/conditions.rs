@@ -59,7 +59,7 @@ impl Condition {
             return Some(Self::Silent);
         }
         // A fault makes no difference to the tenant of a host that is cut off anyway.
-        if should_run && record.host.quarantine.is_none() && has_faulty_dpu(record) {
+        if should_run && record.host.quarantine.is_none() && has_faulty_dpu(record, rules) {
             return Some(Self::Degraded);
         }
         None

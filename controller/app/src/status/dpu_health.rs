@@ -8,9 +8,6 @@ use types::{HealthAlert, Timestamp};
 
 use crate::facts::AGENT_SOURCE;
 
-/// A DPU has this alert for a while after each change of its configuration. It is no fault.
-pub(crate) const SETTLING_PROBE: &str = "PostConfigCheckWait";
-
 /// For rules that have no timeout `dpu_up_threshold`.
 const DEFAULT_SILENCE_LIMIT: Duration = Duration::from_secs(300);
 
@@ -43,16 +40,18 @@ pub(crate) fn silent_dpus(record: &HostRecord, rules: &RuleSet, now: Timestamp) 
 }
 
 /// Returns true if the agent of one of a host's DPUs reports a fault. While a DPU settles, its alerts are no faults.
-pub(crate) fn has_faulty_dpu(record: &HostRecord) -> bool {
+pub(crate) fn has_faulty_dpu(record: &HostRecord, rules: &RuleSet) -> bool {
     record.dpus.iter().any(|dpu| {
         let alerts = own_alerts(record, dpu);
-        !alerts.is_empty() && alerts.iter().all(|alert| alert.id != SETTLING_PROBE)
+        !alerts.is_empty() && alerts.iter().all(|alert| !rules.purposes().is_settling(&alert.id))
     })
 }
 
 /// Returns true if a DPU's agent reports something that prevents anything, also while the DPU settles.
-pub(crate) fn reports_fault(record: &HostRecord, dpu: &Dpu) -> bool {
-    own_alerts(record, dpu).iter().any(|alert| alert.id != SETTLING_PROBE && !alert.classifications.is_empty())
+pub(crate) fn reports_fault(record: &HostRecord, dpu: &Dpu, rules: &RuleSet) -> bool {
+    own_alerts(record, dpu)
+        .iter()
+        .any(|alert| !rules.purposes().is_settling(&alert.id) && !alert.classifications.is_empty())
 }
 
 /// Returns the alerts of a DPU's agent, or those of the report that replaces the agent's.

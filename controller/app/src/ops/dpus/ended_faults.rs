@@ -1,8 +1,7 @@
 //! Describes the faults that a DPU's report ends, so that a link that was down leaves a record. Pure.
 
+use rules::Purposes;
 use types::{HealthAlert, HealthReport, Timestamp};
-
-use crate::status::dpu_health::SETTLING_PROBE;
 
 /// One record names at most so many faults.
 const MAX_NAMED: usize = 5;
@@ -11,8 +10,12 @@ const MAX_NAMED: usize = 5;
 ///
 /// While a DPU settles after a change of its configuration, its links go down and up. So an alert that has begun with the
 /// settling is no fault.
-pub(super) fn ended_faults<'a>(former: &'a HealthReport, new: &HealthReport) -> Vec<&'a HealthAlert> {
-    let settling = former.alerts.iter().find(|alert| alert.id == SETTLING_PROBE);
+pub(super) fn ended_faults<'a>(
+    former: &'a HealthReport,
+    new: &HealthReport,
+    purposes: &Purposes,
+) -> Vec<&'a HealthAlert> {
+    let settling = former.alerts.iter().find(|alert| purposes.is_settling(&alert.id));
     let is_fault = |alert: &HealthAlert| settling.is_none_or(|settling| alert.in_alert_since < settling.in_alert_since);
     let lasts = |alert: &HealthAlert| new.alerts.iter().any(|kept| kept.id == alert.id && kept.target == alert.target);
     former.alerts.iter().filter(|alert| is_fault(alert) && !lasts(alert)).collect()
@@ -56,10 +59,14 @@ mod tests {
         for (former, new, ended) in [
             (vec![("Uplink", 1), ("Dhcp", 2)], vec![("Dhcp", 2)], "Uplink"),
             (vec![("Uplink", 1)], vec![("Uplink", 1), ("Dhcp", 2)], ""),
-            (vec![(SETTLING_PROBE, 2), ("Uplink", 2)], vec![], ""),
-            (vec![(SETTLING_PROBE, 2), ("Uplink", 1)], vec![], "Uplink"),
+            (vec![("PostConfigCheckWait", 2), ("Uplink", 2)], vec![], ""),
+            (vec![("PostConfigCheckWait", 2), ("Uplink", 1)], vec![], "Uplink"),
         ] {
-            assert_eq!(describe(&ended_faults(&report(&former), &report(&new))), ended, "{former:?}");
+            assert_eq!(
+                describe(&ended_faults(&report(&former), &report(&new), &Purposes::default())),
+                ended,
+                "{former:?}"
+            );
         }
     }
 }

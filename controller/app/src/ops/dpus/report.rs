@@ -182,7 +182,7 @@ impl Operations {
 /// author keeps its own record.
 fn note_ended_faults(tx: &mut Tx, rules: &RuleSet, record: &HostRecord, dpu: &Dpu, health: &HealthReport) {
     let Some(former) = agents_health(record, dpu) else { return };
-    let mut faults = ended_faults(former, health);
+    let mut faults = ended_faults(former, health, rules.purposes());
     // The rules raise such an alert in the agent's name, and do so for all DPUs after an outage of the controller.
     faults.retain(|alert| !rules.purposes().includes(Purpose::Silence, &alert.id));
     let Some(began_at) = first_began_at(&faults) else { return };

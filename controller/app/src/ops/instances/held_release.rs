@@ -3,13 +3,13 @@
 use std::time::Duration;
 
 use fleet::{HostRecord, OutcomeKind};
-use rules::{Decision, StateKind};
+use rules::{Decision, RuleSet, StateKind};
 use types::{HealthAlert, Timestamp};
 
 use crate::{
     facts,
     rule_packs::RuleQueries,
-    status::dpu_health::{SETTLING_PROBE, silence_limit, silent_dpus},
+    status::dpu_health::{silence_limit, silent_dpus},
 };
 
 /// The restarts of a release bring alerts too, but those end within this time.
@@ -23,7 +23,7 @@ pub(in crate::ops) fn is_release_held(record: &HostRecord, queries: &RuleQueries
     let stays_silent = now.since(released_at) > silence_limit(&rules) && silent_dpus(record, &rules, now) > 0;
     is_stuck(record, queries, now)
         || stays_silent
-        || queries.waits_for_dpu_alerts(record, |alert| is_fault(alert, record, now))
+        || queries.waits_for_dpu_alerts(record, |alert| is_fault(alert, record, &rules, now))
 }
 
 /// Returns true if a host will not leave its state by itself.
@@ -42,7 +42,8 @@ fn has_lasting_error(record: &HostRecord, queries: &RuleQueries, now: Timestamp)
     if record.life.outcome.kind != OutcomeKind::Error {
         return false;
     }
-    match queries.decision_without_dpu_alerts(record, |alert| !is_fault(alert, record, now)) {
+    let rules = queries.rules_of(record);
+    match queries.decision_without_dpu_alerts(record, |alert| !is_fault(alert, record, &rules, now)) {
         Decision::Error(_) => true,
         // The error is then that of an action.
         Decision::Wait(wait) => !wait.actions.is_empty() || wait.dpus.iter().any(|step| !step.actions.is_empty()),
@@ -51,10 +52,10 @@ fn has_lasting_error(record: &HostRecord, queries: &RuleQueries, now: Timestamp)
 }
 
 /// Returns true for an alert of a DPU that the host's release and its restarts do not explain.
-fn is_fault(alert: &HealthAlert, record: &HostRecord, now: Timestamp) -> bool {
+fn is_fault(alert: &HealthAlert, record: &HostRecord, rules: &RuleSet, now: Timestamp) -> bool {
     let Some(since) = alert.in_alert_since else { return false };
     let predates_release = released_at(record).is_some_and(|released_at| since < released_at);
-    alert.id != SETTLING_PROBE && (predates_release || now.since(since) > LASTING)
+    !rules.purposes().is_settling(&alert.id) && (predates_release || now.since(since) > LASTING)
 }
 
 fn released_at(record: &HostRecord) -> Option<Timestamp> {

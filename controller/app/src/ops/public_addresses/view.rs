@@ -98,10 +98,11 @@ impl<'a> Viewer<'a> {
         if is_behind || is_from_backup || is_fenced || record.host.use_admin_network {
             return pending(UNCONFIRMED);
         }
-        if Timestamp::now().since(report.observed_at) > silence_limit(&self.ops.queries.rules().of(record)) {
+        let rules = self.ops.queries.rules().of(record);
+        if Timestamp::now().since(report.observed_at) > silence_limit(&rules) {
             return pending("the instance's network does not report");
         }
-        if reports_fault(record, dpu) {
+        if reports_fault(record, dpu, &rules) {
             return pending("the instance's network reports a fault: ask an operator if this lasts");
         }
         None

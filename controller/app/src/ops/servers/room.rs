@@ -45,7 +45,7 @@ use crate::{
     },
     rule_packs::{Availability, Blocker, is_reserved_against},
     status::{
-        dpu_health::{SETTLING_PROBE, has_faulty_dpu, silent_dpus},
+        dpu_health::{has_faulty_dpu, silent_dpus},
         power::is_stopped,
     },
 };
@@ -204,12 +204,12 @@ impl Operations {
             }
             (Some(_), _) => {
                 let is_lost = silent_dpus(record, &rules, now) > 0 && !is_stopped(record, &rules);
-                leaving.contains(&record.host.id) && !has_faulty_dpu(record) && !is_lost
+                leaving.contains(&record.host.id) && !has_faulty_dpu(record, &rules) && !is_lost
             }
             (None, Availability::Busy(_)) => {
                 !is_stuck(record, &self.queries, now) && !rules.is_ending(&record.life.state)
             }
-            (None, Availability::Unallocatable(Blocker::Alert(alert, _))) => alert.id == SETTLING_PROBE,
+            (None, Availability::Unallocatable(Blocker::Alert(alert, _))) => rules.purposes().is_settling(&alert.id),
             (None, _) => false,
         }
     }
