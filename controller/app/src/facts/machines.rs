@@ -24,6 +24,8 @@ pub(super) fn host(record: &HostRecord, found: &Findings<'_>) -> rules::Host {
     let missing = record.instance.as_ref().map_or(0, |instance| instance.missing_dpus(&record.dpus).len());
     let reports = record.health.get(&record.host.id).into_iter().flatten().map(|applied| &applied.report);
     let monitors = reports.filter(|report| report.source.starts_with(MONITORS));
+    let site_orders = || record.work.iter().filter(|order| order.line.name.starts_with(rules::SITE_ORDERS));
+    let taken_orders = site_orders().filter(|order| order.lease.is_some());
     rules::Host {
         name: record.host.name.clone(),
         labels: record.host.all_labels().into_iter().map(|(key, value)| format!("{key}={value}")).collect(),
@@ -50,6 +52,10 @@ pub(super) fn host(record: &HostRecord, found: &Findings<'_>) -> rules::Host {
         boot_requested_at: micros(found.at(FindingId::BOOT_REQUEST)),
         cleanup_failed,
         monitored_at: micros(monitors.filter_map(|report| report.observed_at).min()),
+        dpus_forgotten: record.dpus.is_empty() && record.lacks_primary_dpu(),
+        open_site_orders: site_orders().map(|order| order.line.name.clone()).collect(),
+        taken_site_orders: taken_orders.map(|order| order.line.name.clone()).collect(),
+        withdrawn_lease_until: found.value(FindingId::WITHDRAWN_LEASE),
         ..found.area()
     }
 }

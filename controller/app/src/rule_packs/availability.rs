@@ -78,7 +78,7 @@ pub(super) fn availability(
     {
         return Availability::Busy(unreadable.describe());
     }
-    let blocker = blocker(rules, host, &snapshot, allow_unhealthy);
+    let blocker = blocker(rules, &snapshot, allow_unhealthy);
     let is_reserved = is_reserved_against(host, tenant) && knows_reservations(rules);
     match (by_decisions(rules, snapshot, tenant, allow_unhealthy, PutOff::of(host)), blocker) {
         (Availability::Free, _) if is_reserved => Availability::Unallocatable(Blocker::Rules(RESERVED.to_owned())),
@@ -107,7 +107,7 @@ pub fn unallocatable(rules: &RuleSet, host: &HostRecord, snapshot: &Snapshot) ->
         return None;
     }
     // Nearly all free hosts end here, after one decision. A host whose decisions fail needs both.
-    if blocker(rules, host, snapshot, false).is_none()
+    if blocker(rules, snapshot, false).is_none()
         && (!is_in_free_state(rules, snapshot)
             || (host.life.outcome.kind != fleet::OutcomeKind::Error && starts_instance(rules, snapshot.clone())))
     {
@@ -121,26 +121,20 @@ pub fn unallocatable(rules: &RuleSet, host: &HostRecord, snapshot: &Snapshot) ->
 
 /// Why a host cannot be allocated, from its facts alone: a replay has no record of the host.
 pub(super) fn obstacle(rules: &RuleSet, snapshot: &Snapshot) -> Option<String> {
-    if awaits_wipe(rules, snapshot) {
-        return Some(UNCLEANED.to_owned());
-    }
-    if !snapshot.dpus.is_empty() && !snapshot.dpus.iter().any(|dpu| dpu.primary) {
-        return Some(Blocker::NoPrimaryDpu.cause());
-    }
-    if let Some((alert, classification)) = rules.prevented_by(Prevented::Allocation, snapshot) {
-        return Some(format!("alert {} has {classification}", alert.id));
-    }
-    if let Some(alert) = unproven_firmware(snapshot) {
-        return Some(alert.message);
-    }
-    if let Some(alert) = unclean_port(rules, snapshot) {
-        return Some(alert.message);
-    }
-    match by_decisions(rules, snapshot.clone(), "", false, PutOff::PeriodicWork) {
-        Availability::Free => None,
-        Availability::Unallocatable(Blocker::Rules(reason)) | Availability::Busy(reason) => Some(reason),
-        Availability::Unallocatable(blocker) => Some(blocker.cause()),
-    }
+    let blocker = match blocker(rules, snapshot, false) {
+        Some(blocker) => blocker,
+        None => match by_decisions(rules, snapshot.clone(), "", false, PutOff::PeriodicWork) {
+            Availability::Free => return None,
+            Availability::Busy(reason) => return Some(reason),
+            Availability::Unallocatable(blocker) => blocker,
+        },
+    };
+    Some(match blocker {
+        Blocker::Uncleaned => UNCLEANED.to_owned(),
+        Blocker::Alert(alert, classification) => format!("alert {} has {classification}", alert.id),
+        Blocker::NoPrimaryDpu => blocker.cause(),
+        Blocker::Rules(reason) => reason,
+    })
 }
 
 fn starts_instance(rules: &RuleSet, mut snapshot: Snapshot) -> bool {
@@ -158,50 +152,61 @@ fn is_in_free_state(rules: &RuleSet, snapshot: &Snapshot) -> bool {
     rules.is_for(Purpose::Free, &snapshot.state.path)
 }
 
-fn blocker(rules: &RuleSet, host: &HostRecord, snapshot: &Snapshot, allow_unhealthy: bool) -> Option<Blocker> {
+/// Returns the first thing that keeps a host from tenants, whatever the rules decide for it.
+///
+/// This is the only such list. It reads nothing but the snapshot, so that dry runs and replays judge as allocations do.
+fn blocker(rules: &RuleSet, snapshot: &Snapshot, allow_unhealthy: bool) -> Option<Blocker> {
     if awaits_wipe(rules, snapshot) {
         return Some(Blocker::Uncleaned);
     }
-    let alert = if allow_unhealthy { None } else { rules.prevented_by(Prevented::Allocation, snapshot) };
-    let alert = alert.map(|(alert, classification)| Blocker::Alert(Box::new(alert), classification.to_owned()));
-    let alert = alert.or_else(|| {
-        let unproven = if allow_unhealthy { None } else { unproven_firmware(snapshot) };
-        let alert = unclean_port(rules, snapshot).or(unproven)?;
-        Some(Blocker::Alert(Box::new(alert), rules.purposes().name_to_raise(Purpose::OutOfService).to_owned()))
-    });
-    let blocker = alert.or_else(|| open_site_work(rules, host)).or_else(|| withdrawn_site_work(host, snapshot));
-    blocker.or_else(|| host.lacks_primary_dpu().then_some(Blocker::NoPrimaryDpu))
+    if !allow_unhealthy && let Some((alert, classification)) = rules.prevented_by(Prevented::Allocation, snapshot) {
+        return Some(Blocker::Alert(Box::new(alert), classification.to_owned()));
+    }
+    let out_of_service =
+        |alert| Blocker::Alert(Box::new(alert), rules.purposes().name_to_raise(Purpose::OutOfService).to_owned());
+    if let Some(alert) = unclean_port(rules, snapshot) {
+        return Some(out_of_service(alert));
+    }
+    if !allow_unhealthy && let Some(alert) = unproven_firmware(rules, snapshot) {
+        return Some(out_of_service(alert));
+    }
+    if let Some(name) = harmful_site_order(rules, snapshot) {
+        return Some(Blocker::Rules(format!("the work order `{name}` is still open")));
+    }
+    // A service may not have noticed that its order was withdrawn, so it can be at work until its lease ends.
+    if snapshot.host.withdrawn_lease_until.is_some_and(|lease_end| snapshot.now < lease_end) {
+        let reason = "a service has taken a work order that was withdrawn, and its lease has yet to end";
+        return Some(Blocker::Rules(reason.to_owned()));
+    }
+    lacks_primary_dpu(snapshot).then_some(Blocker::NoPrimaryDpu)
 }
 
 /// Returns an open work order of the site that could harm a tenant. If the rules no longer declare an order, its impact
 /// is unknown, so it counts once a service has taken it.
-fn open_site_work(rules: &RuleSet, host: &HostRecord) -> Option<Blocker> {
-    let could_harm = |order: &&fleet::WorkOrder| {
-        if rules.actions().any(|declared| declared == order.line.name) {
-            rules.declared_impact(&order.line.name) != rules::Impact::Harmless
+fn harmful_site_order<'a>(rules: &RuleSet, snapshot: &'a Snapshot) -> Option<&'a String> {
+    snapshot.host.open_site_orders.iter().find(|name| {
+        if rules.actions().any(|declared| declared == *name) {
+            rules.declared_impact(name) != rules::Impact::Harmless
         } else {
-            order.lease.is_some()
+            snapshot.host.taken_site_orders.contains(name)
         }
-    };
-    let of_site = |order: &&fleet::WorkOrder| order.line.name.starts_with(rules::SITE_ORDERS);
-    let name = &host.work.iter().filter(of_site).find(could_harm)?.line.name;
-    Some(Blocker::Rules(format!("the work order `{name}` is still open")))
+    })
 }
 
-/// A service may not have noticed that its order was withdrawn, so it can be at work until its lease ends.
-fn withdrawn_site_work(host: &HostRecord, snapshot: &Snapshot) -> Option<Blocker> {
-    let lease_end = host.finding(&host.host.id, fleet::FindingId::WITHDRAWN_LEASE)?.value.as_u64()?;
-    let reason = "a service has taken a work order that was withdrawn, and its lease has yet to end";
-    (snapshot.now < lease_end).then(|| Blocker::Rules(reason.to_owned()))
+/// True if the host has DPUs, and the site does not know the one that it boots over.
+fn lacks_primary_dpu(snapshot: &Snapshot) -> bool {
+    let has_dpus = snapshot.host.dpus_forgotten || !snapshot.dpus.is_empty();
+    has_dpus && !snapshot.dpus.iter().any(|dpu| dpu.primary)
 }
 
 /// Returns the alert of a host whose new firmware may not work. It also applies under rules that do not raise it.
-fn unproven_firmware(snapshot: &Snapshot) -> Option<HealthAlert> {
+fn unproven_firmware(rules: &RuleSet, snapshot: &Snapshot) -> Option<HealthAlert> {
     if !snapshot.updates.unproven {
         return None;
     }
+    let id = rules.purposes().name_to_raise(Purpose::UnprovenFirmware).to_owned();
     let message = "The host has yet to prove its new firmware".to_owned();
-    Some(HealthAlert { id: "FirmwareUnproven".to_owned(), message, ..HealthAlert::default() })
+    Some(HealthAlert { id, message, ..HealthAlert::default() })
 }
 
 /// An InfiniBand port that may be in a partition. This applies regardless of the rules, and of `allow_unhealthy`.

@@ -91,6 +91,14 @@ area! {
         boot_requested_at: Option<Micros>,
         /// The oldest among the last reports of hardware monitors.
         monitored_at: Option<Micros>,
+        /// It has DPUs, but the site has forgotten all of them.
+        dpus_forgotten: bool,
+        /// The names of the site's own work orders that are open, oldest first.
+        open_site_orders: Vec<String>,
+        /// The names of the open orders of the site that a service has taken.
+        taken_site_orders: Vec<String>,
+        /// When the lease ends under which a service has taken an order of the site that was then withdrawn.
+        withdrawn_lease_until: Option<Micros>,
     }
     derived {
         [DiscoveryImage]
