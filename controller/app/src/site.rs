@@ -94,6 +94,7 @@ impl Site {
     }
 
     fn new(store: Store, network: Option<Arc<SiteNetwork>>, packs: Arc<RulePacks>, dirty: DirtyHosts) -> Self {
+        store.declare_findings(crate::interlocks::DECLARED_FINDINGS);
         let queries = RuleQueries::new(Arc::clone(packs.rules()), packs.switches().clone());
         let ops = Operations::new(store.clone(), network.clone(), queries, dirty.clone());
         Self { store, network, packs, dirty, ops }

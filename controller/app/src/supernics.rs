@@ -4,12 +4,20 @@
 use std::collections::BTreeMap;
 
 use data_encoding::HEXLOWER;
-use fleet::{HostRecord, TypedFinding};
+use fleet::{
+    HostRecord, TypedFinding,
+    declared::{End, Repair, Stored, Times},
+};
 use proto::hardware::{SuperNic, SuperNicKeys};
 use ring::hmac;
 use serde::{Deserialize, Serialize};
 
-pub(crate) const LOCKS: TypedFinding<Locks> = TypedFinding::named("supernics.locks");
+pub(crate) const LOCKS: TypedFinding<Locks> = TypedFinding::declare(
+    Stored::named("supernics.locks"),
+    Repair::Discard("the SuperNICs no longer count as locked"),
+    Times::None,
+    End::Machine,
+);
 
 /// The site's secrets by version, which is the time of their making in seconds.
 pub(crate) type Secrets = BTreeMap<u64, String>;

@@ -3,6 +3,7 @@
 //! It must not know SQL, and nothing in it awaits. Apart from reading the configuration, it does no I/O.
 //!
 //! ```text
+//! declared   the findings that this crate declares, in one list
 //! network    admission, each DPU's desired configuration, convergence, who may reach whom
 //! infiniband hosts' ports, what is wanted of them, and what was read
 //! search     finds hosts by names, MACs, addresses and serials
@@ -19,6 +20,7 @@ mod ambiguous_name;
 pub mod boot;
 mod cache;
 pub mod config;
+pub mod declared;
 pub mod hardware;
 pub mod ids;
 pub mod infiniband;
@@ -55,6 +57,7 @@ pub use records::{
 };
 pub use records::{ApiToken, IbPartition, ItemContent, NamedItem, Tenant, TokenRole, Usage};
 pub use records::{AttachedAddresses, FormerRoute, PublicAddress};
+pub use records::{BMC_ACCOUNTS_DUE, CLEANING_DUE, FORMER_TENANT, TENANT_SYSTEM, WITHDRAWN_LEASE};
 pub use records::{ClientKind, Deletion, Lease, VpcDns};
 pub use records::{ClockReading, Skew, UsageClock};
 pub use records::{DatabaseTrust, Found, SYSTEM_DISK, TypedFinding, UnreadableFinding};

@@ -8,15 +8,30 @@ use types::validation::{CORRECTED_ERRORS, Context, NARROW_LINKS, Outcome, Test, 
 
 use crate::{
     hardware::{HardwareSummary, SkuVerdict},
-    records::{HostRecord, TypedFinding},
+    records::{End, HostRecord, Repair, Stored, Times, TypedFinding},
 };
 
 /// The host's last run, from its beginning.
-pub const RUN: TypedFinding<RunSummary> = TypedFinding::named("tests.run");
+pub const RUN: TypedFinding<RunSummary> = TypedFinding::declare(
+    Stored::named("tests.run"),
+    Repair::Discard("a validation that is running has to be repeated"),
+    Times::None,
+    End::Machine,
+);
 /// An operator's request that no run has served yet, with the only test that it is for.
-pub const REQUESTED: TypedFinding<Option<String>> = TypedFinding::named("tests.requested");
+pub const REQUESTED: TypedFinding<Option<String>> = TypedFinding::declare(
+    Stored::named("tests.requested"),
+    Repair::Discard("a single test has to be requested again"),
+    Times::None,
+    End::Machine,
+);
 /// Who has waived each test for the host, and why.
-pub const WAIVERS: TypedFinding<BTreeMap<String, String>> = TypedFinding::named("tests.waivers");
+pub const WAIVERS: TypedFinding<BTreeMap<String, String>> = TypedFinding::declare(
+    Stored::named("tests.waivers"),
+    Repair::Discard("no test is waived any more"),
+    Times::None,
+    End::Machine,
+);
 
 /// Results that one message names.
 const MAX_NAMED: usize = 4;

@@ -1,7 +1,10 @@
 //! The two findings about a machine's identity. They are JSON text, which is the smallest form in the cache.
 
 use bmc::Access;
-use fleet::{FindingId, HostRecord, TypedFinding};
+use fleet::{
+    FindingId, HostRecord, TypedFinding,
+    declared::{End, Repair, Stored, Times},
+};
 use proto::MachineId;
 use serde::{Deserialize, Serialize};
 
@@ -83,7 +86,13 @@ pub(crate) struct Reading {
 }
 
 /// The finding that stores which machine a BMC is known to have.
-pub(crate) const IDENTITY: TypedFinding<Known> = TypedFinding::text(FindingId::BMC_IDENTITY);
+pub(crate) const IDENTITY: TypedFinding<Known> = TypedFinding::declare(
+    Stored::text(FindingId::BMC_IDENTITY),
+    Repair::Discard("the BMC is trusted as at first contact: check its address before"),
+    Times::None,
+    End::Machine,
+);
 
 /// The finding that stores the readings of a BMC in doubt.
-pub(crate) const DOUBT: TypedFinding<Reading> = TypedFinding::text(FindingId::BMC_DOUBT);
+pub(crate) const DOUBT: TypedFinding<Reading> =
+    TypedFinding::declare(Stored::text(FindingId::BMC_DOUBT), Repair::READ_AGAIN, Times::None, End::Machine);

@@ -9,7 +9,7 @@ use rules::{BootTarget, Purpose, RuleSet, StatePath};
 use types::Timestamp;
 
 use super::service::BootService;
-use crate::{findings::is_cleaning_due, interlocks::is_handed_over};
+use crate::interlocks::is_handed_over;
 
 /// How a request is known to be a host's.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -121,7 +121,7 @@ fn identity_refusal(service: &BootService, record: &HostRecord, request: Request
     if record.lacks_primary_dpu() || unconfirmed_network(record).is_some() {
         return Some(UNCONFIRMED);
     }
-    if !is_cleaning_due(record) || !service.issues_tokens() {
+    if !record.is_cleaning_due() || !service.issues_tokens() {
         return None;
     }
     let (restarted, trusted) = (record.started_at(), BootRecord::of(record).booted_from_network_at());

@@ -10,7 +10,7 @@ use fleet::{
 use rules::{Purpose, RuleSet};
 use types::Components;
 
-use crate::findings::{KnownAccounts, is_cleaning_due};
+use crate::findings::KnownAccounts;
 
 /// How a host's serials contradict the one that it is listed with.
 pub(crate) fn serial_mismatch(host: &Host, hardware: &HardwareSummary) -> Option<String> {
@@ -57,7 +57,7 @@ pub(super) fn hardware(record: &HostRecord, site: &rules::Site, validation: &mut
         model: bill.model,
         missing_disks: int(summary.missing_disks),
         missing_parts: missing_parts(record),
-        new_disks: if summary.new_disks > 0 && is_cleaning_due(record) { int(summary.new_disks) } else { 0 },
+        new_disks: if summary.new_disks > 0 && record.is_cleaning_due() { int(summary.new_disks) } else { 0 },
         serial_mismatch,
         only_4k_sectors: summary.only_4k_sectors,
         wipe_methods: summary.last_wipe.used.into_iter().collect(),

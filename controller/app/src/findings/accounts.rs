@@ -3,7 +3,10 @@
 //! A tenant who has reached the BMC can leave an account there, and with it reach the next tenant's console and power.
 
 use bmc::Account;
-use fleet::{FindingId, HostRecord, TypedFinding};
+use fleet::{
+    BMC_ACCOUNTS_DUE, HostRecord, TypedFinding,
+    declared::{End, Repair, Stored, Times},
+};
 use serde::{Deserialize, Serialize};
 
 /// An alert names at most so many accounts.
@@ -24,11 +27,16 @@ pub(crate) struct KnownAccounts {
 }
 
 impl KnownAccounts {
-    pub(crate) const FINDING: TypedFinding<Self> = TypedFinding::named("bmc_accounts.known");
+    pub(crate) const FINDING: TypedFinding<Self> = TypedFinding::declare(
+        Stored::named("bmc_accounts.known"),
+        Repair::Discard("whichever accounts the BMC has are trusted: check them before"),
+        Times::None,
+        End::Machine,
+    );
 
     /// True if the accounts have to be compared before the host gets a tenant.
     pub(crate) fn is_due(record: &HostRecord) -> bool {
-        record.finding(&record.host.id, FindingId::BMC_ACCOUNTS_DUE).is_some_and(|due| due.value != false)
+        BMC_ACCOUNTS_DUE.is_set(record)
     }
 
     /// Returns what is known after a reading, or `None` if the BMC has never shown its accounts.

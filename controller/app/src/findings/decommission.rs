@@ -2,15 +2,28 @@
 
 use std::collections::BTreeMap;
 
-use fleet::{FindingId, HostRecord, TypedFinding};
+use fleet::{
+    FindingId, HostRecord, TypedFinding,
+    declared::{End, Repair, Stored, Times},
+};
 use proto::MachineId;
 use serde::{Deserialize, Serialize};
 
 /// What was reported about the host's MAC addresses.
-pub(crate) const DHCP_REPORTS: TypedFinding<DhcpReports> = TypedFinding::plain(FindingId::DHCP_ACKNOWLEDGED);
+pub(crate) const DHCP_REPORTS: TypedFinding<DhcpReports> = TypedFinding::declare(
+    Stored::plain(FindingId::DHCP_ACKNOWLEDGED),
+    Repair::Discard("the refusals of DHCP have to be reported again"),
+    Times::Past(DhcpReports::times),
+    End::Machine,
+);
 
 /// The ids of the machines whose BMCs are at factory settings.
-pub(crate) const FACTORY_RESET: TypedFinding<Vec<String>> = TypedFinding::plain(FindingId::FACTORY_RESET);
+pub(crate) const FACTORY_RESET: TypedFinding<Vec<String>> = TypedFinding::declare(
+    Stored::plain(FindingId::FACTORY_RESET),
+    Repair::Discard("no BMC counts as reset"),
+    Times::None,
+    End::Machine,
+);
 
 /// What was reported about a MAC address since its host's decommissioning began.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -37,6 +50,17 @@ pub(crate) enum DhcpReports {
 }
 
 impl DhcpReports {
+    fn times(&mut self) -> Vec<&mut u64> {
+        let Self::ByMac(reports) = self else { return Vec::new() };
+        let mut times = Vec::new();
+        for report in reports.values_mut() {
+            if let DhcpReport::Refused(at) = report {
+                times.push(at);
+            }
+        }
+        times
+    }
+
     /// Returns the reports that count. A refusal without a time may be older than the decommissioning, and does not.
     pub(crate) fn by_mac(self) -> BTreeMap<String, DhcpReport> {
         match self {

@@ -5,7 +5,10 @@
 
 use std::collections::BTreeSet;
 
-use fleet::{FindingId, HostRecord, TypedFinding};
+use fleet::{
+    FindingId, HostRecord, TypedFinding,
+    declared::{End, Repair, Stored, Times},
+};
 use serde::{Deserialize, Serialize};
 use types::Timestamp;
 
@@ -47,7 +50,8 @@ pub(crate) struct DatedMark {
 
 impl Reached {
     /// The finding that stores the mark.
-    pub(crate) const FINDING: TypedFinding<Self> = TypedFinding::text(FindingId::ROLLOUT);
+    pub(crate) const FINDING: TypedFinding<Self> =
+        TypedFinding::declare(Stored::text(FindingId::ROLLOUT), Repair::LeaveRollout, Times::None, End::Machine);
 
     /// Returns the mark of a host that is in no stage, and was served the configuration `former` until `given`.
     pub(crate) fn new(record: &HostRecord, former: u32, given: Given) -> Self {

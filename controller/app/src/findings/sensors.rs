@@ -5,7 +5,10 @@
 use std::collections::BTreeMap;
 
 use bmc::sensors::{PartKind, Reading};
-use fleet::{EventKind, HostRecord, TypedFinding};
+use fleet::{
+    EventKind, HostRecord, TypedFinding,
+    declared::{End, Repair, Stored, Times},
+};
 use serde::{Deserialize, Serialize};
 use types::Timestamp;
 
@@ -19,7 +22,12 @@ pub(crate) struct BootReading {
 }
 
 impl BootReading {
-    pub(crate) const FINDING: TypedFinding<Self> = TypedFinding::named("hardware_health.boot_reading");
+    pub(crate) const FINDING: TypedFinding<Self> = TypedFinding::declare(
+        Stored::named("hardware_health.boot_reading"),
+        Repair::READ_AGAIN,
+        Times::Past(|reading| vec![&mut reading.boot]),
+        End::Machine,
+    );
 
     /// Returns when the host has last reported a boot, or the default time if it never has.
     pub(crate) fn last_boot(record: &HostRecord) -> Timestamp {

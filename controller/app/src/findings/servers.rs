@@ -1,10 +1,18 @@
 //! What a host remembers of the requests for its server.
 
-use fleet::{InstanceId, TypedFinding};
+use fleet::{
+    InstanceId, TypedFinding,
+    declared::{End, Repair, Stored, Times},
+};
 use serde::{Deserialize, Serialize};
 
 /// The instance whose host an operator has last had turned off. A stop or a start of the server removes it.
-pub(crate) const OPERATOR_STOP: TypedFinding<InstanceId> = TypedFinding::named("server.operator_stop");
+pub(crate) const OPERATOR_STOP: TypedFinding<InstanceId> = TypedFinding::declare(
+    Stored::named("server.operator_stop"),
+    Repair::Discard("the tenant is not told who has turned the host off"),
+    Times::None,
+    End::Instance,
+);
 
 /// A restart or a reinstallation that came with an idempotency key.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -17,5 +25,10 @@ pub(crate) struct KeyedRequest {
 
 impl KeyedRequest {
     /// The host's last requests with a key, the newest first.
-    pub(crate) const FINDING: TypedFinding<Vec<Self>> = TypedFinding::named("server.keyed_requests");
+    pub(crate) const FINDING: TypedFinding<Vec<Self>> = TypedFinding::declare(
+        Stored::named("server.keyed_requests"),
+        Repair::Discard("a repeated restart or reinstallation is carried out again"),
+        Times::None,
+        End::Instance,
+    );
 }

@@ -3,6 +3,7 @@
 use bmc::Class;
 use fleet::{
     FindingId, HostRecord, TypedFinding,
+    declared::{End, Repair, Stored, Times},
     hardware::{FirmwareTarget, Standing},
 };
 use proto::MachineId;
@@ -31,7 +32,13 @@ pub struct UpdateStep {
 
 impl UpdateStep {
     /// The finding that stores a host's step.
-    pub(crate) const FINDING: TypedFinding<Self> = TypedFinding::plain(FindingId::FIRMWARE_STEP);
+    pub(crate) const FINDING: TypedFinding<Self> = TypedFinding::declare(
+        Stored::plain(FindingId::FIRMWARE_STEP),
+        Repair::READ_AGAIN,
+        Times::Past(|step: &mut Self| vec![&mut step.began]),
+        End::Machine,
+    )
+    .only_of_hosts();
 
     /// True if the catalogue no longer has the version and the files for which this step was chosen.
     pub(crate) fn is_superseded(&self, catalogue: &Catalogue) -> bool {
@@ -65,7 +72,13 @@ pub(crate) struct DpuUpdate {
 
 impl DpuUpdate {
     /// The finding that stores a DPU's update. Its value is `None` once the update has ended.
-    pub(crate) const FINDING: TypedFinding<Option<Self>> = TypedFinding::plain(FindingId::FIRMWARE_STEP);
+    pub(crate) const FINDING: TypedFinding<Option<Self>> = TypedFinding::declare(
+        Stored::plain(FindingId::FIRMWARE_STEP),
+        Repair::READ_AGAIN,
+        Times::Past(|update: &mut Option<Self>| update.iter_mut().map(|update| &mut update.began).collect()),
+        End::Machine,
+    )
+    .only_of_dpus();
 }
 
 /// The files that a machine's BMC was sent in its last update.
@@ -86,7 +99,18 @@ pub(crate) struct SentFile {
 }
 
 impl SentFiles {
-    pub(crate) const FINDING: TypedFinding<Self> = TypedFinding::plain(FindingId::FIRMWARE_SENT);
+    pub(crate) const FINDING: TypedFinding<Self> = TypedFinding::declare(
+        Stored::plain(FindingId::FIRMWARE_SENT),
+        Repair::Discard("the last update of its firmware may prove nothing"),
+        Times::Past(Self::times),
+        End::Machine,
+    );
+
+    fn times(&mut self) -> Vec<&mut u64> {
+        let mut times = vec![&mut self.reading];
+        times.extend(self.files.iter_mut().map(|file| &mut file.at));
+        times
+    }
 
     /// Returns the files that a machine was sent since this reading of its host's BMCs.
     pub(crate) fn since(reading: u64, record: &HostRecord, machine: &MachineId) -> Self {

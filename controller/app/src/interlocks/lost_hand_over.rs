@@ -14,15 +14,26 @@
 //! 3. `sitectl interlock return` says that the tenant has the host, and a release of the instance assumes so.
 //!    `sitectl interlock pass` has the rules go on from where the backup was.
 
-use fleet::{Finding, FindingId, HostRecord, UnreadableFinding};
+use fleet::{
+    Finding, FindingId, HostRecord, TypedFinding, UnreadableFinding,
+    declared::{End, Repair, Stored, Times},
+};
 use rules::{Purpose, RuleSet};
 use types::Timestamp;
 
 use super::tenancy::{Tenancy, unreleased_instance};
 
+/// A restore has lost whether the host was handed over. The value is true if the backup had it on the admin network.
+pub(super) const FINDING: TypedFinding<bool> = TypedFinding::declare(
+    Stored::plain(FindingId::LOST_HAND_OVER),
+    Repair::StoreFalse("the host stays on its tenant's network, and is held until you say whether the tenant has it"),
+    Times::None,
+    End::Instance,
+);
+
 /// True if the host has the finding.
 pub(crate) fn is_open(record: &HostRecord) -> bool {
-    record.instance.is_some() && record.finding(&record.host.id, FindingId::LOST_HAND_OVER).is_some()
+    record.instance.is_some() && FINDING.read(record) != Ok(None)
 }
 
 /// True if the host has the finding, and the release of its instance has made the question pointless.
@@ -32,12 +43,12 @@ pub(crate) fn is_released(record: &HostRecord) -> bool {
 
 /// Returns the finding for a host whose record is still as the backup has it.
 pub(crate) fn finding(record: &HostRecord, now: Timestamp) -> Finding {
-    Finding::new(FindingId::LOST_HAND_OVER, record.host.use_admin_network, now)
+    FINDING.finding(&record.host.use_admin_network, now)
 }
 
 /// True if the finding says that the backup had the host on the admin network.
 pub(crate) fn was_on_admin_network(record: &HostRecord) -> bool {
-    record.finding(&record.host.id, FindingId::LOST_HAND_OVER).is_some_and(|finding| finding.value == true)
+    FINDING.of(record).is_some_and(|found| found.value)
 }
 
 /// True if a restored database has the host on its tenant's network, but not yet in use, or not in use again.

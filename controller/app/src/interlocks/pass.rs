@@ -14,7 +14,10 @@
 
 use std::time::Duration;
 
-use fleet::{Finding, FindingId, HostRecord, InstanceId, TypedFinding};
+use fleet::{
+    Finding, FindingId, HostRecord, InstanceId, TypedFinding,
+    declared::{End, Repair, Stored, Times},
+};
 use serde::{Deserialize, Serialize};
 use types::Timestamp;
 
@@ -32,7 +35,12 @@ pub(crate) struct OperatorPass {
 
 impl OperatorPass {
     /// The finding that stores the pass.
-    pub(super) const FINDING: TypedFinding<Self> = TypedFinding::plain(FindingId::PASS);
+    pub(super) const FINDING: TypedFinding<Self> = TypedFinding::declare(
+        Stored::plain(FindingId::PASS),
+        Repair::Discard("the host then has no pass"),
+        Times::None,
+        End::Instance,
+    );
 
     /// Returns a new pass in its stored form.
     pub(crate) fn finding(instance: InstanceId, action: &str, now: Timestamp) -> Finding {

@@ -8,15 +8,15 @@
 
 use std::time::Duration;
 
-use fleet::{Finding, FindingId, HostRecord, RequestKind, TypedFinding};
+use fleet::{
+    Finding, FindingId, HostRecord, RequestKind, TypedFinding,
+    declared::{End, Repair, Stored, Times},
+};
 use rules::{Action, Argument, Decision, Deed, Deeds, Purpose, RuleSet, StatePath};
 use serde::{Deserialize, Serialize};
 use types::Timestamp;
 
-use crate::{
-    act::{self, Rows},
-    findings::is_cleaning_due,
-};
+use crate::act::{self, Rows};
 
 /// These actions destroy a host's settings. That is ordinary work after a tenant or a former owner, and only then.
 const FACTORY_RESETS: [&str; 2] = ["redfish.host_bmc_factory_reset", "redfish.reset_uefi_settings"];
@@ -36,7 +36,12 @@ pub(crate) enum Retirement {
 
 impl Retirement {
     /// The finding that stores the permission.
-    pub(super) const FINDING: TypedFinding<Self> = TypedFinding::plain(FindingId::RETIREMENT);
+    pub(super) const FINDING: TypedFinding<Self> = TypedFinding::declare(
+        Stored::plain(FindingId::RETIREMENT),
+        Repair::Discard("the host's retirement may need a pass"),
+        Times::None,
+        End::Machine,
+    );
 
     /// Returns the stored form.
     pub(crate) fn finding(&self, now: Timestamp) -> Finding {
@@ -67,7 +72,7 @@ impl Retirement {
             return act::spec(&action.name).map(|spec| spec.name);
         }
         let is_new = record.finding(&record.host.id, rules::Host::is_new).is_some();
-        if record.instance.is_some() || is_cleaning_due(record) || is_new {
+        if record.instance.is_some() || record.is_cleaning_due() || is_new {
             return None;
         }
         // A reset installs the DPUs anew. Rules may do that to recover a host that is out of service.

@@ -12,16 +12,25 @@
 //! 1. The tenancy begins when the host is on its tenant's network and the rules show it as in use.
 //! 2. A request raises the tenancy's [`Consent`], which outlasts the request.
 //! 3. The consent falls when the request has ended and the rules show the host as in use again.
-//! 4. The tenancy names its instance, so it means nothing once that instance is gone.
+//! 4. The tenancy ends with its instance. It also names that instance, because releases before 0.7.0 have left it stored.
 
 use fleet::{
     Finding, FindingId, HostRecord, Instance, InstanceId, Request, RequestKind, TypedFinding, UnreadableFinding,
+    declared::{End, Repair, Stored, Times},
 };
 use rules::{Consent, Purpose, RuleSet, Snapshot, StatePath};
 use serde::{Deserialize, Serialize};
 use types::Timestamp;
 
 use super::tenant_system;
+
+/// An operator has asked that the host goes back to the state in which its tenant had it.
+pub(crate) const RETURN: TypedFinding<bool> = TypedFinding::declare(
+    Stored::plain(FindingId::RETURN),
+    Repair::Discard("`sitectl interlock return` has to be repeated"),
+    Times::None,
+    End::Instance,
+);
 
 /// The record that a tenant has begun to use a host.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -34,7 +43,8 @@ pub(crate) struct Tenancy {
 
 impl Tenancy {
     /// The finding that stores the tenancy.
-    pub(crate) const FINDING: TypedFinding<Self> = TypedFinding::text(FindingId::TENANCY);
+    pub(crate) const FINDING: TypedFinding<Self> =
+        TypedFinding::declare(Stored::text(FindingId::TENANCY), Repair::AssumeTenant, Times::None, End::Instance);
 
     /// Returns the stored tenancy of the host's present instance. A tenancy of a former instance is ignored.
     pub(crate) fn for_host(record: &HostRecord) -> Result<Option<Self>, UnreadableFinding> {
@@ -140,8 +150,10 @@ pub(crate) fn may_have_booted_for_tenant(record: &HostRecord) -> bool {
 
 /// Returns what the interlocks remember, as facts. `snapshot` has all other facts of the host.
 pub(crate) fn tenancy_facts(record: &HostRecord, snapshot: &Snapshot) -> rules::Tenancy {
-    let noted = record.finding(&record.host.id, rules::Tenancy::former_tenant).filter(|_| snapshot.host.cleaning_due);
-    let former_tenant = noted.and_then(|finding| finding.value.as_str()).unwrap_or_default().to_owned();
+    let mut former_tenant = String::new();
+    if snapshot.host.cleaning_due {
+        former_tenant = fleet::FORMER_TENANT.of(record).and_then(|found| found.value).unwrap_or_default();
+    }
     let Some(instance) = &record.instance else {
         let former_system_may_run = snapshot.host.cleaning_due && tenant_system::may_run(record);
         return rules::Tenancy { former_tenant, former_system_may_run, ..Default::default() };

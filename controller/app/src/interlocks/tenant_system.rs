@@ -20,13 +20,11 @@
 use fleet::{EventKind, FindingId, HostRecord, Quarantine};
 use rules::{PowerRequest, RuleSet, Snapshot};
 
-use crate::findings::is_cleaning_due;
-
 const QUARANTINE_REASON: &str = "a tenant's system may run on the admin network; this ends with the host's restart";
 
 /// True if the flag is set, or cannot be read.
 pub(super) fn may_run(record: &HostRecord) -> bool {
-    record.finding(&record.host.id, FindingId::TENANT_SYSTEM).is_some_and(|flag| flag.value != false)
+    fleet::TENANT_SYSTEM.is_set(record)
 }
 
 /// True if the flag has to be set. A snapshot is costly, so `snapshot` is called only if the answer depends on it.
@@ -55,7 +53,7 @@ pub(crate) fn may_boot_on_admin_network(record: &HostRecord) -> bool {
 
 fn has_tenants_disks_on_admin_network(record: &HostRecord) -> bool {
     let is_released = record.instance.as_ref().is_some_and(|instance| instance.deletion_requested_at.is_some());
-    record.host.use_admin_network && (is_released || is_cleaning_due(record))
+    record.host.use_admin_network && (is_released || record.is_cleaning_due())
 }
 
 /// True if the end of the host's quarantine could let a tenant's system onto the admin network.

@@ -15,10 +15,17 @@
 //! 3. A host that a restore has put in doubt waits for a report that is newer than the restore.
 //! 4. In a database that began empty, a host waits for its first report, until the site is declared new.
 
-use fleet::{DatabaseTrust, HostRecord};
+use fleet::{
+    DatabaseTrust, FindingId, HostRecord, TypedFinding,
+    declared::{End, Repair, Stored, Times},
+};
 use types::Timestamp;
 
 use super::hold::Cause;
+
+/// The operator's quarantine of the host is meant for its fenced DPUs, too.
+pub(crate) const FENCED_QUARANTINE: TypedFinding<bool> =
+    TypedFinding::declare(Stored::plain(FindingId::FENCED_QUARANTINE), Repair::SetFlag, Times::None, End::Machine);
 
 /// Returns why this host may have a tenant that the database does not know: a fenced DPU, a restore, or an empty start.
 /// `undeclared_since` is set if the database began empty and nobody has declared the site new.

@@ -26,7 +26,7 @@ use crate::{
     act::{self, Journal, Kind, PriorRun, Step},
     bmc_identity,
     interlocks::{
-        Cause, Circumstances, Hold, Intent, Interlock, Permitted, Refusal, Tenancy, check, is_doubt_settled,
+        Cause, Circumstances, Hold, Intent, Interlock, Permitted, RETURN, Refusal, Tenancy, check, is_doubt_settled,
         lost_hand_over, tenant_hold, tenant_system,
     },
     status::lasting_counters::lasting_counters,
@@ -270,7 +270,7 @@ pub(super) async fn return_to_tenant(
 ) -> Result<Option<Evaluated>, StoreError> {
     let host = &record.host.id;
     let state_version = record.life.version;
-    if record.finding(host, FindingId::RETURN).is_none() && !lost_hand_over::is_released(record) {
+    if RETURN.of(record).is_none() && !lost_hand_over::is_released(record) {
         return Ok(None);
     }
     let now = Timestamp::now().max(Timestamp::from_micros(state_version.micros().saturating_add(1)));

@@ -43,7 +43,7 @@ impl<'a> Preconditions<'a> {
                 .map(|(id, seen)| (id, seen.observed_network_version, seen.observed_instance_version))
                 .collect(),
             alerts: alerts.collect(),
-            is_cleaning_due: crate::findings::is_cleaning_due(record),
+            is_cleaning_due: record.is_cleaning_due(),
         }
     }
 }

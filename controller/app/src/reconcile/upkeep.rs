@@ -1,8 +1,11 @@
 //! The writes of an evaluation that no rule decides: repairs, expiries, orders for discovery images, archiving.
 
-use std::time::Duration;
+use std::{sync::LazyLock, time::Duration};
 
-use fleet::{HostRecord, Outcome, OutcomeKind, Transition};
+use fleet::{
+    FindingId, HostRecord, Outcome, OutcomeKind, Transition,
+    declared::{Declaration, End},
+};
 use proto::MachineId;
 use rules::{RuleSet, Snapshot};
 use store::{Author, StoreError};
@@ -12,7 +15,7 @@ use types::Timestamp;
 use super::{commit, context::Context, counters::ReconcileEvent, observe::Questions, schedule::Evaluated};
 use crate::{
     act, facts,
-    interlocks::{Circumstances, Hold, Intent, Refusal, check},
+    interlocks::{Circumstances, Hold, Intent, Refusal, check, declared_findings},
     status::pending::obsolete_requests,
 };
 
@@ -32,11 +35,36 @@ pub(super) async fn current_record(context: &Context, host: &MachineId) -> Resul
         expire_reports(context, host).await?;
         record = read().await?;
     }
+    if record.as_ref().is_some_and(|record| expired_findings(record, Timestamp::now()).next().is_some()) {
+        remove_expired_findings(context, host).await?;
+        record = read().await?;
+    }
     if record.as_ref().is_some_and(|record| obsolete_requests(record).next().is_some()) {
         drop_obsolete_requests(context, host).await?;
         record = read().await?;
     }
     Ok(record)
+}
+
+/// The declarations of the findings that end at a deadline. Every evaluation asks for them.
+static WITH_DEADLINE: LazyLock<Vec<Declaration>> =
+    LazyLock::new(|| declared_findings().filter(|declared| declared.end() == End::Deadline).collect());
+
+/// Returns the host's findings whose deadlines have passed.
+fn expired_findings(record: &HostRecord, now: Timestamp) -> impl Iterator<Item = FindingId> {
+    WITH_DEADLINE.iter().filter_map(move |declared| {
+        let deadline = declared.deadline(declared.find(record, &record.host.id)?)?;
+        if deadline <= now { Some(declared.id()) } else { None }
+    })
+}
+
+async fn remove_expired_findings(context: &Context, host: &MachineId) -> Result<(), StoreError> {
+    let mut tx = context.store.write().await?;
+    let record = tx.host_record(host).await?;
+    for id in Vec::from_iter(expired_findings(&record, Timestamp::now())) {
+        tx.remove_finding(host, id).await?;
+    }
+    tx.commit().await
 }
 
 /// Removes requests that no rule can read any more, with an audit event.

@@ -5,3 +5,4 @@ mod record;
 
 pub use measured_boot::{Distrust, Verdict};
 pub use record::{BootRecord, EVIDENCE, OFFERED, PINNED, Pinned, RUNNING, Running};
+pub(crate) use record::{FIRMWARE_RESTART, IMAGE_CERTIFICATE, TOKEN};

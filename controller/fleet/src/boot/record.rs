@@ -11,16 +11,42 @@ use types::{
     measured_boot::{Bank, Digest, Evidence, Expected},
 };
 
-use crate::records::{Finding, FindingId, HostRecord, TypedFinding};
+use crate::records::{End, Finding, FindingId, HostRecord, Repair, Stored, Times, TypedFinding};
 
+/// The hash of the token with which the host's discovery image can enrol. Like the image's certificate, it ends with the
+/// instance, because the tenant may have found it in the host's memory.
+pub(crate) const TOKEN: TypedFinding<String> =
+    TypedFinding::declare(Stored::plain(FindingId::BOOT_TOKEN), ENROL_AGAIN, Times::None, End::Instance);
+/// The serial number of the certificate that the host's discovery image has enrolled for.
+pub(crate) const IMAGE_CERTIFICATE: TypedFinding<String> =
+    TypedFinding::declare(Stored::plain(FindingId::IMAGE_CERTIFICATE), ENROL_AGAIN, Times::None, End::Instance);
 /// What the last script makes the host measure, where boots are measured.
-pub const OFFERED: TypedFinding<Expected> = TypedFinding::named("boot.offered");
+pub const OFFERED: TypedFinding<Expected> =
+    TypedFinding::declare(Stored::named("boot.offered"), Repair::BOOT_AGAIN, Times::None, End::Instance);
 /// The boot that has enrolled, where boots are measured.
-pub const RUNNING: TypedFinding<Running> = TypedFinding::named("boot.running");
+pub const RUNNING: TypedFinding<Running> =
+    TypedFinding::declare(Stored::named("boot.running"), Repair::BOOT_AGAIN, Times::None, End::Instance);
 /// The last evidence, which outlasts its boot.
-pub const EVIDENCE: TypedFinding<Evidence> = TypedFinding::named("boot.evidence");
+pub const EVIDENCE: TypedFinding<Evidence> =
+    TypedFinding::declare(Stored::named("boot.evidence"), Repair::BOOT_AGAIN, Times::None, End::Machine);
 /// The TPM that the host is known by.
-pub const PINNED: TypedFinding<Pinned> = TypedFinding::named("boot.pinned_tpm");
+pub const PINNED: TypedFinding<Pinned> = TypedFinding::declare(
+    Stored::named("boot.pinned_tpm"),
+    Repair::Discard("whichever TPM the host shows is accepted: check the machine before"),
+    Times::Past(|pinned| pinned.trusted_at.iter_mut().collect()),
+    End::Machine,
+);
+
+/// The controller has restarted the host for the new firmware that the value names. The finding ends with the instance,
+/// because the tenant may have changed the firmware since.
+pub(crate) const FIRMWARE_RESTART: TypedFinding<String> = TypedFinding::declare(
+    Stored::plain(FindingId::FIRMWARE_RESTART),
+    Repair::Discard("a change of the measured firmware does not count as the site's own update"),
+    Times::None,
+    End::Instance,
+);
+
+const ENROL_AGAIN: Repair = Repair::Discard("the host has to boot the discovery image again");
 
 /// A boot that has enrolled.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -69,6 +95,7 @@ pub struct BootRecord<'a>(&'a HostRecord);
 
 impl<'a> BootRecord<'a> {
     /// The findings that end with a tenant, who may have found the identity in the host's memory.
+    #[deprecated(note = "these findings are declared with `End::Instance`")]
     pub const UNTIL_RELEASE: [FindingId; 4] =
         [FindingId::BOOT_TOKEN, FindingId::IMAGE_CERTIFICATE, OFFERED.id(), RUNNING.id()];
 

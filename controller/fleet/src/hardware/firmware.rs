@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 
 use super::firmware_trial::{FirmwareTarget, Trial};
-use crate::records::{FindingId, HostRecord, Request, RequestKind, TypedFinding};
+use crate::records::{End, FindingId, HostRecord, Repair, Request, RequestKind, Stored, Times, TypedFinding};
 
 /// One component of a host or of its DPUs.
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -104,10 +104,26 @@ pub struct Standing {
 
 impl Standing {
     /// The finding that stores what is known of a host's firmware.
-    pub const FINDING: TypedFinding<Self> = TypedFinding::text(FindingId::FIRMWARE_STANDING);
+    pub const FINDING: TypedFinding<Self> = TypedFinding::declare(
+        Stored::text(FindingId::FIRMWARE_STANDING),
+        Repair::READ_AGAIN,
+        Times::Past(Self::times),
+        End::Machine,
+    );
 
     /// The finding that stores the failed updates which an operator has resumed after.
-    pub const EXCUSED: TypedFinding<BTreeSet<String>> = TypedFinding::plain(FindingId::FIRMWARE_EXCUSED);
+    pub const EXCUSED: TypedFinding<BTreeSet<String>> = TypedFinding::declare(
+        Stored::plain(FindingId::FIRMWARE_EXCUSED),
+        Repair::Discard("the host's failed updates stop other updates again"),
+        Times::None,
+        End::Machine,
+    );
+
+    fn times(&mut self) -> Vec<&mut u64> {
+        let mut times = vec![&mut self.read_in, &mut self.read_at];
+        times.extend(self.trials.iter_mut().map(|trial| &mut trial.sent_at));
+        times
+    }
 
     /// That of a host; `None` if its BMCs have never been read.
     #[must_use]

@@ -5,7 +5,7 @@ use bmc::sensors::{Part, PartKind, Reading};
 use serde::{Deserialize, Serialize};
 
 use super::pairing::{Likeness, unpaired};
-use crate::records::TypedFinding;
+use crate::records::{End, Repair, Stored, Times, TypedFinding};
 
 /// No more parts of one host are remembered.
 const MAX_PARTS: usize = 128;
@@ -19,7 +19,8 @@ pub struct KnownParts(Vec<String>);
 
 impl KnownParts {
     /// The finding that stores them.
-    pub const FINDING: TypedFinding<Self> = TypedFinding::named("hardware_health.parts");
+    pub const FINDING: TypedFinding<Self> =
+        TypedFinding::declare(Stored::named("hardware_health.parts"), Repair::READ_AGAIN, Times::None, End::Machine);
 
     /// Returns those that a full pass shows to be gone. An incomplete pass shows that only by calling a part absent.
     #[must_use]

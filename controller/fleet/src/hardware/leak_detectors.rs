@@ -3,7 +3,7 @@
 use bmc::sensors::{Part, PartKind, Reading};
 use serde::{Deserialize, Serialize};
 
-use crate::records::TypedFinding;
+use crate::records::{End, Repair, Stored, Times, TypedFinding};
 
 /// No more detectors of one host are remembered.
 const MAX_DETECTORS: usize = 64;
@@ -14,7 +14,12 @@ pub struct KnownDetectors(Vec<String>);
 
 impl KnownDetectors {
     /// The finding that stores them.
-    pub const FINDING: TypedFinding<Self> = TypedFinding::named("hardware_health.detectors");
+    pub const FINDING: TypedFinding<Self> = TypedFinding::declare(
+        Stored::named("hardware_health.detectors"),
+        Repair::READ_AGAIN,
+        Times::None,
+        End::Machine,
+    );
 
     /// Returns those that a reading shows.
     #[must_use]

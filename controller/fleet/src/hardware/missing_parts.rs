@@ -8,7 +8,7 @@ use proto::hardware::Inventory;
 use serde::{Deserialize, Serialize};
 
 use super::pairing::{Likeness, unpaired};
-use crate::records::TypedFinding;
+use crate::records::{End, Repair, Stored, Times, TypedFinding};
 
 const GIB: u64 = 1 << 30;
 
@@ -64,7 +64,12 @@ pub struct MissingParts {
 
 impl MissingParts {
     /// The finding that stores them.
-    pub const FINDING: TypedFinding<Self> = TypedFinding::named("inventory.missing");
+    pub const FINDING: TypedFinding<Self> = TypedFinding::declare(
+        Stored::named("inventory.missing"),
+        Repair::Discard("no part counts as missing: check the machine before"),
+        Times::None,
+        End::Machine,
+    );
 
     /// Returns what is missing once the inventory `next` has replaced `last`.
     #[must_use]

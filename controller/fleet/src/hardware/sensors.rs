@@ -7,7 +7,7 @@ use proto::site::HardwareFault;
 use serde::{Deserialize, Serialize};
 use types::Timestamp;
 
-use crate::records::{FindingId, HostRecord, TypedFinding};
+use crate::records::{End, FindingId, HostRecord, Repair, Stored, Times, TypedFinding};
 
 /// The gravest ones that are kept.
 const MAX_FAULTS: usize = 32;
@@ -97,7 +97,21 @@ pub struct KnownFaults(Vec<KnownFault>);
 
 impl KnownFaults {
     /// The finding that stores a host's faults.
-    pub const FINDING: TypedFinding<Self> = TypedFinding::text(FindingId::PART_FAULTS);
+    pub const FINDING: TypedFinding<Self> = TypedFinding::declare(
+        Stored::text(FindingId::PART_FAULTS),
+        Repair::READ_AGAIN,
+        Times::Past(Self::times),
+        End::Machine,
+    );
+
+    fn times(&mut self) -> Vec<&mut u64> {
+        let mut times = Vec::new();
+        for known in &mut self.0 {
+            times.push(&mut known.since);
+            times.extend(&mut known.quiet_since);
+        }
+        times
+    }
 
     /// Those that are stored for a host.
     #[must_use]

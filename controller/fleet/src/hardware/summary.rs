@@ -8,7 +8,7 @@ use super::{
     stored::{StoredHardware, bill_of_materials, has_only_4k_sectors},
     wipe::WipeMethods,
 };
-use crate::records::{FindingId, HostRecord, TypedFinding};
+use crate::records::{End, FindingId, HostRecord, Repair, Stored, Times, TypedFinding};
 
 /// What firmware reports where the vendor has entered no serial; in lower case.
 const PLACEHOLDERS: [&str; 9] = [
@@ -49,7 +49,8 @@ pub struct HardwareSummary {
 
 impl HardwareSummary {
     /// The finding that stores a host's summary.
-    pub const FINDING: TypedFinding<Self> = TypedFinding::text(FindingId::HARDWARE);
+    pub const FINDING: TypedFinding<Self> =
+        TypedFinding::declare(Stored::text(FindingId::HARDWARE), Repair::SummariseHardware, Times::None, End::Machine);
 
     /// Summarises what is stored.
     #[must_use]

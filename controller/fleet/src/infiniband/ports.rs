@@ -16,7 +16,7 @@ use super::{
     place::{Cable, Place},
     port::Port,
 };
-use crate::records::{Finding, FindingId, HostRecord, TypedFinding};
+use crate::records::{End, Finding, FindingId, HostRecord, Repair, Stored, Times, TypedFinding};
 
 /// The state of the fabric as a whole. Each host with ports stores a copy, because rules see only one host.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -70,7 +70,8 @@ pub struct HostPorts {
 
 impl HostPorts {
     /// The finding that stores a host's ports.
-    pub const FINDING: TypedFinding<Self> = TypedFinding::text(FindingId::IB_PORTS);
+    pub const FINDING: TypedFinding<Self> =
+        TypedFinding::declare(Stored::text(FindingId::IB_PORTS), Repair::RelistPorts, Times::None, End::Machine);
 
     /// Returns the stored JSON, or `None` if the host has never reported ports.
     #[must_use]

@@ -5,6 +5,8 @@ use serde_json::Value;
 use types::Timestamp;
 
 /// Id of a finding: a fact that rules read, or something that only the controller needs.
+///
+/// Add no constant here. A new finding gets its name from its declaration, with `TypedFinding::declare`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct FindingId(&'static str);
 

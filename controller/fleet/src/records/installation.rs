@@ -11,6 +11,7 @@ use types::{
 };
 
 use super::{
+    declaration::{End, Repair, Stored, Times},
     finding::{Finding, FindingId},
     host_record::HostRecord,
     instance::Instance,
@@ -79,8 +80,13 @@ impl InstallSource {
 }
 
 impl Installation {
-    /// The finding that stores a host's last installation.
-    pub const FINDING: TypedFinding<Self> = TypedFinding::plain(FindingId::OS_INSTALLATION);
+    /// The finding that stores a host's last installation. The installer knows it by `attempt`, so that time never moves.
+    pub const FINDING: TypedFinding<Self> = TypedFinding::declare(
+        Stored::plain(FindingId::OS_INSTALLATION),
+        Repair::EndInstallation,
+        Times::None,
+        End::Instance,
+    );
 
     /// A new installation that the tenant has asked for; `None` if the instance has nothing to install.
     #[must_use]

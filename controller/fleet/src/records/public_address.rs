@@ -6,7 +6,11 @@ use proto::{ConfigVersion, MachineId};
 use serde::{Deserialize, Serialize};
 use types::Timestamp;
 
-use super::{host_record::HostRecord, typed_finding::TypedFinding};
+use super::{
+    declaration::{End, Repair, Stored, Times},
+    host_record::HostRecord,
+    typed_finding::TypedFinding,
+};
 use crate::ids::InstanceId;
 
 /// An address that a tenant has taken from a pool which the site's border routes.
@@ -73,7 +77,12 @@ pub struct AttachedAddresses {
 
 impl AttachedAddresses {
     /// The host's finding that stores the copy.
-    pub const FINDING: TypedFinding<Self> = TypedFinding::named("network.public_addresses");
+    pub const FINDING: TypedFinding<Self> = TypedFinding::declare(
+        Stored::named("network.public_addresses"),
+        Repair::Discard("the public addresses have to be attached again"),
+        Times::None,
+        End::Instance,
+    );
 
     /// Returns the copy that counts for a host's instance.
     pub(crate) fn of(record: &HostRecord) -> Option<Self> {

@@ -2,10 +2,30 @@
 
 use types::installer::{DiskChoice, SystemDisk};
 
-use super::{finding::FindingId, host::Host, host_record::HostRecord, typed_finding::TypedFinding};
+use super::{
+    declaration::{End, Repair, Stored, Times},
+    finding::FindingId,
+    host::Host,
+    host_record::HostRecord,
+    typed_finding::TypedFinding,
+};
+use crate::ids::InstanceId;
 
 /// The disk that an installation has last begun to write.
-pub const SYSTEM_DISK: TypedFinding<SystemDisk> = TypedFinding::text(FindingId::SYSTEM_DISK);
+pub const SYSTEM_DISK: TypedFinding<SystemDisk> = TypedFinding::declare(
+    Stored::text(FindingId::SYSTEM_DISK),
+    Repair::Discard("the site no longer knows which disk has the tenant's system"),
+    Times::None,
+    End::Instance,
+);
+
+/// No system of this instance has been installed or started yet.
+pub(crate) const NO_SYSTEM_YET: TypedFinding<InstanceId> = TypedFinding::declare(
+    Stored::plain(FindingId::NO_SYSTEM_YET),
+    Repair::Discard("the host's disks then count as having the tenant's data"),
+    Times::None,
+    End::Instance,
+);
 
 /// The disk that a host's labels name for systems: `system-disk.serial`, else `.model`, else `.size`.
 ///
@@ -31,7 +51,7 @@ impl HostRecord {
     /// Whether no disk can hold data of the host's instance yet.
     #[must_use]
     pub fn has_no_system_yet(&self) -> bool {
-        let found = self.finding(&self.host.id, FindingId::NO_SYSTEM_YET);
-        found.zip(self.instance.as_ref()).is_some_and(|(found, instance)| found.value == instance.id.to_string())
+        let Some(instance) = &self.instance else { return false };
+        NO_SYSTEM_YET.of(self).is_some_and(|found| found.value == instance.id)
     }
 }

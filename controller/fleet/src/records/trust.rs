@@ -2,7 +2,11 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{finding::FindingId, typed_finding::TypedFinding};
+use super::{
+    declaration::{End, Repair, Stored, Times},
+    finding::FindingId,
+    typed_finding::TypedFinding,
+};
 
 /// What is recorded about the database's knowledge of a host. Most hosts have no such finding: nothing has put them in
 /// doubt, or their primary DPU has reported since.
@@ -18,7 +22,8 @@ pub enum DatabaseTrust {
 
 impl DatabaseTrust {
     /// The finding that stores it.
-    pub const FINDING: TypedFinding<Self> = TypedFinding::plain(FindingId::VOUCHED);
+    pub const FINDING: TypedFinding<Self> =
+        TypedFinding::declare(Stored::plain(FindingId::VOUCHED), Repair::Doubt, Times::None, End::Machine);
 }
 
 impl From<bool> for DatabaseTrust {

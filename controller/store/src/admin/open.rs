@@ -129,6 +129,7 @@ impl Store {
             pause: Arc::default(),
             notes: Arc::default(),
             usage_clock: Arc::default(),
+            declared: Default::default(),
         }
     }
 }

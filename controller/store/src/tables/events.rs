@@ -1,6 +1,6 @@
 //! The last event of each kind on a host or DPU.
 
-use fleet::{Event, EventKind};
+use fleet::{Event, EventKind, declared::End};
 use proto::MachineId;
 
 use crate::{
@@ -35,9 +35,7 @@ impl Tx {
         .await
         .map_err(failed("recording an event"))?;
         if event.kind == EventKind::Cleaned && !event.says_failed() {
-            self.remove_finding(machine, rules::Host::cleaning_due).await?;
-            self.remove_finding(machine, rules::Host::is_new).await?;
-            self.remove_finding(machine, rules::Tenancy::former_tenant).await?;
+            self.end_findings(machine, End::Wipe).await?;
         }
         Ok(())
     }

@@ -1,6 +1,6 @@
 //! Facts about machines that actions and observers have found.
 
-use fleet::{Finding, FindingId, TypedFinding};
+use fleet::{Finding, FindingId, TypedFinding, declared::End};
 use proto::MachineId;
 use serde::{Serialize, de::DeserializeOwned};
 use types::Timestamp;
@@ -75,6 +75,17 @@ impl Tx {
     /// Deletes a finding. Returns whether there was one.
     pub async fn remove_finding(&mut self, machine: &MachineId, id: impl Into<FindingId>) -> Result<bool> {
         self.remove_finding_named(machine, id.into().name()).await
+    }
+
+    /// Deletes the findings of a host that are declared with this end.
+    pub async fn end_findings(&mut self, host: &MachineId, end: End) -> Result<()> {
+        let stored = self.findings(host).await?;
+        for declared in self.declared.all() {
+            if declared.end() == end && stored.iter().any(|finding| finding.is(declared.id())) {
+                self.remove_finding(host, declared.id()).await?;
+            }
+        }
+        Ok(())
     }
 
     async fn remove_finding_named(&mut self, machine: &MachineId, name: &str) -> Result<bool> {

@@ -2,13 +2,12 @@
 //! they are, and time limits would not run. So they are set to the current time, in the same order.
 //!
 //! Every time that is compared with one of these has to move with them. Otherwise a host waits until the clock has caught
-//! up, or old evidence counts as new. That includes the time of the network version, and times within findings' values.
+//! up, or old evidence counts as new. That includes the time of the network version, and the times that findings declare.
 
 use std::collections::BTreeMap;
 
-use fleet::{Finding, FindingId, HostRecord, LifecycleState, boot::PINNED};
+use fleet::{Finding, FindingId, HostRecord, LifecycleState, declared::Declaration};
 use proto::MachineId;
-use serde_json::Value;
 use types::Timestamp;
 
 use crate::{
@@ -42,15 +41,6 @@ const VERSIONS: [&str; 3] = [
     "UPDATE history SET state_version = $1 WHERE state_version = $2 AND host_id = $3",
 ];
 
-/// The values of these findings have times in microseconds, and no other number that is as large.
-const WITH_TIMES: [FindingId; 5] = [
-    FindingId::DHCP_ACKNOWLEDGED,
-    FindingId::FIRMWARE_SENT,
-    FindingId::FIRMWARE_STANDING,
-    FindingId::FIRMWARE_STEP,
-    PINNED.id(),
-];
-
 impl Tx {
     /// Sets all timestamps of a host and its DPUs that are in the future to the current time, in the same order.
     /// Returns how many there were.
@@ -60,7 +50,9 @@ impl Tx {
     pub async fn clamp_future_timestamps(&mut self, host: &MachineId) -> Result<usize> {
         let record = self.host_record(host).await?;
         let now = Timestamp::now();
-        let back = clamped(record.times().chain(times_in_values(&record)), now);
+        let declared = declared_in(&record, &self.declared.all());
+        let in_values = declared.iter().flat_map(|(_, declaration, finding)| declaration.past_times(finding));
+        let back = clamped(record.times().chain(in_values), now);
         self.pin_usage_times(&record, now).await?;
         let machines: Vec<&MachineId> = record.dpus.iter().map(|dpu| &dpu.id).chain([host]).collect();
         for (from, to) in &back {
@@ -69,7 +61,7 @@ impl Tx {
             }
             self.set_times(&OF_A_HOST, *to, *from, host).await?;
         }
-        self.set_times_in_values(&record, &back).await?;
+        self.set_times_in_values(&declared, &back).await?;
         if let Some(corrected) = back.get(&record.network_changed_at()) {
             let version = record.host.desired_network_version.to_string();
             self.put_finding(host, &Finding::new(FindingId::NETWORK_CHANGE, version, *corrected)).await?;
@@ -90,12 +82,14 @@ impl Tx {
         Ok(back.len())
     }
 
-    async fn set_times_in_values(&mut self, record: &HostRecord, back: &BTreeMap<Timestamp, Timestamp>) -> Result<()> {
-        for (machine, finding) in findings_with_times(record) {
-            let corrected = map_times(&finding.value, &mut |at| back.get(&at).copied().unwrap_or(at));
-            if corrected == finding.value {
-                continue;
-            }
+    async fn set_times_in_values(
+        &mut self,
+        declared: &[Declared<'_>],
+        back: &BTreeMap<Timestamp, Timestamp>,
+    ) -> Result<()> {
+        let moved = |at: Timestamp| back.get(&at).copied().unwrap_or(at);
+        for (machine, declaration, finding) in declared {
+            let Some(corrected) = declaration.correct_times(finding, &moved) else { continue };
             sqlx::query("UPDATE findings SET value = $1 WHERE machine_id = $2 AND name = $3")
                 .bind(to_json("value", &corrected)?)
                 .bind(machine.as_str())
@@ -137,46 +131,17 @@ fn clamped(times: impl Iterator<Item = Timestamp>, now: Timestamp) -> BTreeMap<T
     back
 }
 
-fn findings_with_times(record: &HostRecord) -> Vec<(&MachineId, &Finding)> {
-    let mut findings = Vec::new();
+/// A stored finding, with its machine and its declaration.
+type Declared<'a> = (&'a MachineId, Declaration, &'a Finding);
+
+fn declared_in<'a>(record: &'a HostRecord, declarations: &[Declaration]) -> Vec<Declared<'a>> {
+    let mut declared = Vec::new();
     for machine in record.machines() {
-        for id in WITH_TIMES {
-            findings.extend(record.finding(machine, id).map(|finding| (machine, finding)));
+        for &declaration in declarations {
+            declared.extend(declaration.find(record, machine).map(|finding| (machine, declaration, finding)));
         }
     }
-    findings
-}
-
-fn times_in_values(record: &HostRecord) -> Vec<Timestamp> {
-    let mut times = Vec::new();
-    for (_, finding) in findings_with_times(record) {
-        map_times(&finding.value, &mut |at| {
-            times.push(at);
-            at
-        });
-    }
-    times
-}
-
-/// Returns a finding's value with each number replaced as if it were a time. A value that is JSON text stays text.
-fn map_times(value: &Value, change: &mut dyn FnMut(Timestamp) -> Timestamp) -> Value {
-    let Some(text) = value.as_str() else { return map_numbers(value, change) };
-    let Ok(parsed) = serde_json::from_str::<Value>(text) else { return value.clone() };
-    let changed = map_numbers(&parsed, change);
-    if changed == parsed { value.clone() } else { Value::String(changed.to_string()) }
-}
-
-fn map_numbers(value: &Value, change: &mut dyn FnMut(Timestamp) -> Timestamp) -> Value {
-    if let Some(number) = value.as_u64() {
-        return change(Timestamp::from_micros(number)).micros().into();
-    }
-    match value {
-        Value::Array(items) => Value::Array(items.iter().map(|item| map_numbers(item, change)).collect()),
-        Value::Object(fields) => {
-            Value::Object(fields.iter().map(|(name, field)| (name.clone(), map_numbers(field, change))).collect())
-        }
-        other => other.clone(),
-    }
+    declared
 }
 
 fn set_lifecycle_times(life: &mut LifecycleState, back: &BTreeMap<Timestamp, Timestamp>) {

@@ -2,7 +2,7 @@
 
 use std::net::IpAddr;
 
-use fleet::{Finding, FindingId, Instance, InstanceId, UpdateStage};
+use fleet::{FindingId, Instance, InstanceId, UpdateStage};
 use proto::{ConfigVersion, MachineId};
 use types::Timestamp;
 
@@ -158,23 +158,14 @@ impl Tx {
     pub async fn release_instance(&mut self, id: InstanceId) -> Result<()> {
         self.release_addresses(&id.to_string()).await?;
         let instance = self.instance(id).await?.ok_or_else(|| StoreError::missing("instance", id))?;
-        self.put_finding(&instance.host, &Finding::new(rules::Host::cleaning_due, true, Timestamp::now())).await?;
-        let former_tenant = Finding::new(rules::Tenancy::former_tenant, instance.tenant.as_str(), Timestamp::now());
-        self.put_finding(&instance.host, &former_tenant).await?;
-        self.put_finding(&instance.host, &Finding::new(FindingId::BMC_ACCOUNTS_DUE, true, Timestamp::now())).await?;
-        for identity in fleet::boot::BootRecord::UNTIL_RELEASE {
-            self.remove_finding(&instance.host, identity).await?;
-        }
-        // The tenant may have changed the firmware since the site's last update.
-        self.remove_finding(&instance.host, FindingId::FIRMWARE_RESTART).await?;
-        for of_system in
-            [FindingId::OS_INSTALLATION, FindingId::SYSTEM_DISK, FindingId::SILENT_SYSTEM, FindingId::NO_SYSTEM_YET]
-        {
-            self.remove_finding(&instance.host, of_system).await?;
-        }
+        let now = Timestamp::now();
+        self.put_finding(&instance.host, &fleet::CLEANING_DUE.finding(&Some(true), now)).await?;
+        self.put_finding(&instance.host, &fleet::FORMER_TENANT.finding(&Some(instance.tenant.clone()), now)).await?;
+        self.put_finding(&instance.host, &fleet::BMC_ACCOUNTS_DUE.finding(&true, now)).await?;
         Box::pin(self.detach_public_addresses(&instance)).await?;
+        self.end_findings(&instance.host, fleet::declared::End::Instance).await?;
         self.remove_console_log(&instance.host, id).await?;
-        self.end_usage(&instance, Timestamp::now()).await?;
+        self.end_usage(&instance, now).await?;
         // The tenant's requests end with the instance.
         sqlx::query(
             "DELETE FROM requests WHERE kind IN ('custom_ipxe', 'instance_reboot') \

@@ -76,6 +76,7 @@ impl Store {
             changes_work: false,
             credentials: Arc::clone(&self.credentials),
             pause: Arc::clone(&self.pause),
+            declared: self.declared.clone(),
             logins: Logins::new(),
             touched: Touched::default(),
             what: String::new(),

@@ -1,9 +1,13 @@
 //! The handle of an open database, with all that its transactions share.
 
-use std::{path::PathBuf, sync::Arc, time::Duration};
+use std::{
+    path::PathBuf,
+    sync::{Arc, OnceLock},
+    time::Duration,
+};
 
 use arc_swap::ArcSwapOption;
-use fleet::CacheWriter;
+use fleet::{CacheWriter, declared::Declaration};
 use sqlx::{AnyPool, any::AnyConnectOptions};
 
 use super::{
@@ -40,6 +44,17 @@ pub struct Store {
     pub(crate) notes: Arc<std::sync::Mutex<SiteNotes>>,
     /// `None` unless a controller has started it.
     pub(crate) usage_clock: Arc<std::sync::Mutex<Option<fleet::UsageClock>>>,
+    pub(crate) declared: DeclaredFindings,
+}
+
+/// The declarations of all findings: those of `fleet`, and those that the crate above the store has given it.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct DeclaredFindings(Arc<OnceLock<&'static [Declaration]>>);
+
+impl DeclaredFindings {
+    pub(crate) fn all(&self) -> Vec<Declaration> {
+        [fleet::declared::ALL, self.0.get().copied().unwrap_or_default()].concat()
+    }
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -80,6 +95,18 @@ impl Store {
             sqlx::query(statement).execute(&self.writers).await.map_err(failed("overwriting free space"))?;
         }
         Ok(())
+    }
+
+    /// Adds the findings whose types the store cannot know, so that it ends them and corrects their times like those of
+    /// [`fleet::declared::ALL`]. Only the first call counts.
+    pub fn declare_findings(&self, more: &'static [Declaration]) {
+        self.declared.0.get_or_init(|| more);
+    }
+
+    /// Returns the declarations of all findings that it knows.
+    #[must_use]
+    pub fn declared_findings(&self) -> Vec<Declaration> {
+        self.declared.all()
     }
 
     /// Whether the database was missing or empty when it was opened.

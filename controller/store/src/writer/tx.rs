@@ -128,6 +128,7 @@ pub struct Tx {
     pub(crate) changes_work: bool,
     pub(crate) credentials: Arc<Credentials>,
     pub(crate) pause: Arc<Pause>,
+    pub(crate) declared: super::handle::DeclaredFindings,
     /// Changed logins.
     pub(crate) logins: Logins,
     pub(crate) touched: Touched,

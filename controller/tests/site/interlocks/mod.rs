@@ -3,6 +3,7 @@
 mod budget;
 mod conditions;
 mod database;
+mod declared;
 mod periodic_work;
 mod purposes;
 mod recovery;

@@ -443,7 +443,9 @@ async fn a_network_version_and_the_times_in_findings_keep_their_place_when_the_c
     let mut standing = Standing::default();
     standing.read_at = ahead(3).micros();
     tx.put_finding(&id, &Standing::FINDING.finding(&standing, ahead(5))).await.unwrap();
-    let sent = json!({ "files": [{ "at": ahead(4).micros() }, { "at": 7 }] });
+    let target = serde_json::to_value(fleet::hardware::FirmwareTarget::default()).unwrap();
+    let files = json!([{ "target": target, "at": ahead(4).micros() }, { "target": target, "at": 7 }]);
+    let sent = json!({ "reading": 0, "files": files });
     tx.put_finding(&dpu(1, 0), &Finding::new(FindingId::FIRMWARE_SENT, sent, ahead(5))).await.unwrap();
     tx.commit().await.unwrap();
 

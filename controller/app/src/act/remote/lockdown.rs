@@ -27,7 +27,7 @@ pub(super) enum LockdownEffect {
 
 /// Since when a host's lockdown has to be restored, if it has.
 pub(crate) fn relock_due_since(record: &HostRecord) -> Option<Timestamp> {
-    record.finding(&record.host.id, FindingId::RELOCK).filter(|due| due.value == true).map(|due| due.at)
+    crate::findings::RELOCK.of(record).filter(|due| due.value).map(|due| due.at)
 }
 
 impl LockdownEffect {

@@ -6,8 +6,8 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use fleet::{
-    Event, EventKind, Finding, FindingId, HostRecord, ImageUrl, InstallSource, InstallStage, Installation, InstanceId,
-    SYSTEM_DISK, network::NetworkVersions,
+    Event, EventKind, HostRecord, ImageUrl, InstallSource, InstallStage, Installation, InstanceId, SYSTEM_DISK,
+    network::NetworkVersions,
 };
 use proto::{
     MachineId,
@@ -21,6 +21,7 @@ use types::{
 
 use crate::{
     boot::BootScript,
+    findings::SILENT_SYSTEM,
     ops::{
         caller::{Caller, Permission},
         context::Operations,
@@ -128,7 +129,7 @@ impl Operations {
             tx.put_unless_unreadable(host, &SYSTEM_DISK, &disk, now.max(instance.created_at)).await?;
         }
         if let Some(attempt) = silent_attempt {
-            tx.put_finding(host, &Finding::new(FindingId::SILENT_SYSTEM, attempt, now)).await?;
+            tx.put_finding(host, &SILENT_SYSTEM.finding(&attempt, now)).await?;
         }
         let log: Vec<_> = log.iter().map(|line| redacted(record, line)).collect();
         tx.add_image_log(host, "installer", &log_lines(&log), now).await?;
@@ -328,7 +329,7 @@ fn not_expected() -> OpError {
 
 /// Whether the host's last installation has written a system that never calls home.
 fn is_silent_system(record: &HostRecord) -> bool {
-    let silent = record.finding(&record.host.id, FindingId::SILENT_SYSTEM);
+    let silent = SILENT_SYSTEM.of(record);
     silent.zip(record.installation()).is_some_and(|(silent, last)| silent.value == last.attempt)
 }
 

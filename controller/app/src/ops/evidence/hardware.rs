@@ -13,7 +13,7 @@ use super::{
     parts::note_missing,
 };
 use crate::{
-    facts, findings,
+    facts,
     ops::{
         caller::{Caller, Permission},
         context::Operations,
@@ -115,7 +115,7 @@ impl Operations {
 pub(super) async fn stored_hardware(tx: &mut Tx, record: &HostRecord) -> Result<Option<StoredHardware>, OpError> {
     let mut stored = tx.hardware(&record.host.id).await?;
     if let Some(stored) = &mut stored
-        && !findings::is_cleaning_due(record)
+        && !record.is_cleaning_due()
     {
         stored.disks.accept_new();
     }

@@ -37,8 +37,5 @@ pub(in crate::ops) async fn waive_wipe(
     }
     let waived = |disk| WipeOutcome { detail: signature(caller), ..WipeOutcome::unwiped(disk, WipeResult::Waived) };
     tx.add_wipe_records(host, &disks.iter().map(waived).collect::<Vec<_>>(), now).await?;
-    for due in [rules::Host::cleaning_due, rules::Host::is_new, rules::Tenancy::former_tenant] {
-        tx.remove_finding(&host.id, due).await?;
-    }
-    Ok(())
+    Ok(tx.end_findings(&host.id, fleet::declared::End::Wipe).await?)
 }

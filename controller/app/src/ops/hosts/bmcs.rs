@@ -18,9 +18,6 @@ use crate::{
     },
 };
 
-/// The machine whose BMC's login an operator has read last.
-const LOGIN_SHOWN: fleet::TypedFinding<String> = fleet::TypedFinding::named("logins.shown");
-
 impl Operations {
     /// The remembered keys, by the names of their machines.
     pub async fn bmc_keys(
@@ -102,7 +99,7 @@ impl Operations {
         if bmc.password.is_empty() {
             return Err(OpError::FailedPrecondition(format!("the site has no password for the BMC of {name}")));
         }
-        tx.put_finding(&record.host.id, &LOGIN_SHOWN.finding(name, Timestamp::now())).await?;
+        tx.put_finding(&record.host.id, &crate::findings::LOGIN_SHOWN.finding(name, Timestamp::now())).await?;
         tx.describe(format!("read the BMC's password of {name}"));
         tx.commit().await?;
         Ok(proto::site::BmcLogin {

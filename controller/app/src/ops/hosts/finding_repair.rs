@@ -2,13 +2,14 @@
 
 use fleet::{
     DatabaseTrust, Finding, FindingId, Host, HostRecord,
+    declared::Repair,
     infiniband::{HostPorts, Port},
 };
 use store::Tx;
 use types::Timestamp;
 
 use crate::{
-    interlocks::{Repair, Tenancy, Unreadable},
+    interlocks::{Tenancy, Unreadable},
     ops::error::OpError,
 };
 
@@ -24,8 +25,9 @@ pub(super) async fn repair_finding(tx: &mut Tx, record: &HostRecord, now: Timest
     tx.set_finding_aside(unreadable.machine, unreadable.finding).await?;
     match unreadable.repair {
         Repair::Discard(_) => {}
-        Repair::SetFlag => {
-            let flag = Finding { value: true.into(), ..unreadable.finding.clone() };
+        Repair::SetFlag | Repair::StoreFalse(_) => {
+            let value = unreadable.repair == Repair::SetFlag;
+            let flag = Finding { value: value.into(), ..unreadable.finding.clone() };
             tx.put_finding(unreadable.machine, &flag).await?;
         }
         Repair::AssumeTenant => {
@@ -48,6 +50,7 @@ pub(super) async fn repair_finding(tx: &mut Tx, record: &HostRecord, now: Timest
         }
         Repair::RelistPorts => relist_ports(tx, record, now).await?,
         Repair::LeaveRollout => renew_network(tx, host, now).await?,
+        other => return Err(OpError::Internal(format!("the repair {other:?} is not implemented"))),
     }
     tx.describe(format!("set aside the unreadable {}", unreadable.name()));
     Ok(())

@@ -10,7 +10,7 @@
 
 use std::{sync::Arc, time::Duration};
 
-use fleet::{DatabaseTrust, Finding, FindingId, HostRecord, Installation, natural_key};
+use fleet::{DatabaseTrust, FindingId, HostRecord, Installation, natural_key};
 use proto::site;
 use rules::{BootTarget, RuleSet};
 use types::Timestamp;
@@ -19,8 +19,8 @@ use super::finding_repair::repair_finding;
 use crate::{
     bmc_identity,
     interlocks::{
-        Circumstances, Held, Hold, Intent, Interlock, OperatorPass, Retirement, check, is_handed_over, lost_hand_over,
-        unknown_tenant_risk,
+        Circumstances, Held, Hold, Intent, Interlock, OperatorPass, RETURN, Retirement, check, is_handed_over,
+        lost_hand_over, unknown_tenant_risk,
     },
     ops::{
         caller::{Caller, Permission},
@@ -161,7 +161,7 @@ impl Operations {
         if !rules.has_state(&state) {
             return refused(&format!("cannot go back: the rules have no state {state}"));
         }
-        tx.put_finding(&host.id, &Finding::new(FindingId::RETURN, true, Timestamp::now())).await?;
+        tx.put_finding(&host.id, &RETURN.finding(&true, Timestamp::now())).await?;
         tx.describe(format!("returned the host from {} to {state}", record.life.state));
         tx.commit().await
     }

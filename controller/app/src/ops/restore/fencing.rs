@@ -1,7 +1,7 @@
 //! Fences DPUs that run a version that this site never assigned. It is from another database, perhaps for a tenant that
 //! this one does not know, so the DPU gets no configuration until an operator accepts that with `sitectl dpu accept`.
 
-use fleet::{AppliedReport, ApplyMode, Dpu, FindingId, HELD_SOURCE, HeldVersions, HostRecord, InstanceId, Observation};
+use fleet::{AppliedReport, ApplyMode, Dpu, HELD_SOURCE, HeldVersions, HostRecord, InstanceId, Observation};
 use proto::{ConfigVersion, MachineId};
 use rules::Purpose;
 use store::{Store, StoreError, Tx};
@@ -85,7 +85,7 @@ pub(in crate::ops) async fn fence(
 
 /// Whether the host's fenced DPUs get its quarantine. One that only the backup has may have ended long ago.
 pub(in crate::ops) fn is_quarantine_for_fenced(record: &HostRecord) -> bool {
-    record.host.quarantine.is_some() && record.finding(&record.host.id, FindingId::FENCED_QUARANTINE).is_some()
+    record.host.quarantine.is_some() && crate::interlocks::FENCED_QUARANTINE.is_set(record)
 }
 
 /// Ends the fencing of a DPU. Its host gets a network version above the one that the DPU runs.
