@@ -14,6 +14,7 @@
 //! records    hosts, DPUs, instances, VPCs, and all that is known of them
 //! config     the configuration file
 //! ids        the ids that a site assigns
+//! tenant_name  the name of a tenant, for code that decides by it
 //! ```
 
 mod ambiguous_name;
@@ -29,6 +30,7 @@ pub mod network;
 mod records;
 mod released;
 pub mod search;
+mod tenant_name;
 pub mod validation;
 
 pub use ambiguous_name::{AmbiguousName, leave_out_succeeded};
@@ -64,3 +66,4 @@ pub use records::{DatabaseTrust, Found, SYSTEM_DISK, TypedFinding, UnreadableFin
 pub use records::{Enforced, Holding, Holdings, HoldingsTable, SinceBackup};
 pub use records::{ImageUrl, InstallSource, InstallStage, Installation, disk_label_choice};
 pub use records::{Interruption, Interruptions};
+pub use tenant_name::TenantName;

@@ -1,45 +1,13 @@
-//! A tenant's name, and the types that say whose something is.
+//! The types that say whose something is. They build on [`TenantName`].
 //!
 //! Requests and stored rows have a tenant as text, where an empty text means "not given", "all tenants" or "the site",
 //! depending on the place. Code that took one meaning for another would show a tenant everybody's resources, or let it
 //! change the site's. So an operation converts the text when it reads the request, decides with these types, and converts
 //! back only for the store.
 
-use std::{fmt, sync::Arc};
+use std::fmt;
 
-/// The name of one tenant.
-///
-/// It has no rules of syntax. An allocation creates the tenant that it names, so stored names can be longer than
-/// `create_tenant` allows, and can have `@` or spaces.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct TenantName(Arc<str>);
-
-impl TenantName {
-    /// Takes a name that is always present, as in a role or an instance.
-    pub(super) fn new(name: &str) -> Self {
-        Self(name.into())
-    }
-
-    /// Reads a field that is empty if it names no tenant.
-    pub(super) fn from_optional(text: &str) -> Option<Self> {
-        if text.is_empty() { None } else { Some(Self::new(text)) }
-    }
-
-    pub(super) fn as_str(&self) -> &str {
-        &self.0
-    }
-
-    /// Returns true if a record's `tenant` field names this tenant.
-    pub(super) fn is(&self, stored: &str) -> bool {
-        self.as_str() == stored
-    }
-}
-
-impl fmt::Display for TenantName {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.0)
-    }
-}
+pub(super) use fleet::TenantName;
 
 /// Says whose resources a request asks for. A filter grants nothing: the caller must also see them.
 #[derive(Debug, Clone, PartialEq, Eq)]
