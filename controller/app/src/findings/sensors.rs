@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use bmc::sensors::{PartKind, Reading};
 use fleet::{
-    EventKind, HostRecord, TypedFinding,
+    HostRecord, TypedFinding,
     declared::{End, Repair, Stored, Times},
 };
 use serde::{Deserialize, Serialize};
@@ -29,16 +29,10 @@ impl BootReading {
         End::Machine,
     );
 
-    /// Returns when the host has last reported a boot, or the default time if it never has.
-    pub(crate) fn last_boot(record: &HostRecord) -> Timestamp {
-        record.event_at(&record.host.id, &[EventKind::Rebooted]).unwrap_or_default()
-    }
-
     /// Returns the time of the host's last boot if its parts have not been read since.
     pub(crate) fn unread_boot(record: &HostRecord) -> Option<Timestamp> {
-        let boot = Self::last_boot(record);
-        let is_read = boot == Timestamp::default()
-            || Self::FINDING.of(record).is_some_and(|found| found.value.boot == boot.micros());
+        let boot = record.booted_at()?;
+        let is_read = Self::FINDING.of(record).is_some_and(|found| found.value.boot == boot.micros());
         if is_read { None } else { Some(boot) }
     }
 

@@ -1,17 +1,12 @@
 //! Whether a host has booted since it got new firmware. Pure.
 
-use fleet::{EventKind, FindingId, HostRecord, boot::EVIDENCE};
+use fleet::{FindingId, HostRecord, boot::EVIDENCE};
 use types::Timestamp;
-
-/// Returns when the host last reported a boot.
-pub(crate) fn booted_at(record: &HostRecord) -> Option<Timestamp> {
-    record.event_at(&record.host.id, &[EventKind::Rebooted])
-}
 
 /// True if the host has reported a boot after this time. Where measured boot is enforced, it also has to be measured.
 pub(crate) fn has_booted_since(since: Timestamp, record: &HostRecord, site: &rules::Site) -> bool {
     let needs_evidence = site.measured_boot && site.attestation.known() == Some(&true);
-    booted_at(record) > Some(since) && (!needs_evidence || found_at(record, EVIDENCE.id()) > Some(since))
+    record.booted_at() > Some(since) && (!needs_evidence || found_at(record, EVIDENCE.id()) > Some(since))
 }
 
 /// True if the host was restarted for new firmware, and has not come up since.

@@ -111,7 +111,7 @@ impl Move<'_> {
             .last_restart(&fresh, version)
             .is_some_and(|last| last.number == earlier.number && last.status == ActionStatus::Done);
         let restarted = earlier.finished_at.unwrap_or(earlier.intended_at);
-        if has_happened && fresh.event_at(host, &[EventKind::Rebooted]) > Some(restarted) {
+        if has_happened && fresh.booted_at() > Some(restarted) {
             let at = entered.after(Duration::from_micros(1));
             tx.put_event(host, &Event { kind: EventKind::Rebooted, at, arguments: BTreeMap::new() }).await?;
         }

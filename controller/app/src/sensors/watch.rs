@@ -203,7 +203,7 @@ impl SensorWatch {
             let Some(turns) = self.turns.get_mut(&next.host) else { continue };
             let Some(record) = site.host(&next.host) else { continue };
             turns.begin(pass);
-            next.boot = BootReading::last_boot(&record);
+            next.boot = record.booted_at().unwrap_or_default();
             let layout = turns.layout.clone();
             let admitted = check_bmc(&record).and_then(|login| Ok((login.clone(), admit(&self.site, site, &record)?)));
             let (login, permit) = match admitted {

@@ -119,7 +119,7 @@ impl Proofs {
             && let Some(activated_at) = reboot::activated_at(record)
             && !reboot::has_booted_since(activated_at, record, site)
         {
-            let was_started = record.started_at().max(reboot::booted_at(record)) > Some(activated_at);
+            let was_started = record.started_at().max(record.booted_at()) > Some(activated_at);
             return Some(if was_started { Lack::Boot } else { Lack::Restart });
         }
         if let Some(pcr0) = unapproved_pcr0(record, site) {
@@ -148,7 +148,7 @@ fn sensors_withhold(site: &rules::Site) -> bool {
 pub(super) fn is_read_since_boot(record: &HostRecord, standing: &Standing) -> bool {
     let read_at = Timestamp::from_micros(standing.read_at);
     // A time in the future is from a clock that was ahead.
-    standing.is_fresh(record) && BootReading::last_boot(record) < read_at && read_at <= Timestamp::now()
+    standing.is_fresh(record) && record.booted_at().unwrap_or_default() < read_at && read_at <= Timestamp::now()
 }
 
 /// Stops the files of all trials. They go on, so that a late success ends the stop.

@@ -126,6 +126,12 @@ impl HostRecord {
         self.events.get(machine)?.iter().filter(|event| kinds.contains(&event.kind)).map(|event| event.at).max()
     }
 
+    /// Returns when the host last reported a boot, or `None` if it never has.
+    #[must_use]
+    pub fn booted_at(&self) -> Option<Timestamp> {
+        self.event_at(&self.host.id, &[EventKind::Rebooted])
+    }
+
     /// The installation of a DPU that the controller has begun, until its agent reports that id.
     pub fn pending_installation(&self, dpu: &MachineId) -> Option<&Finding> {
         let reported = self.observations.get(dpu).and_then(|seen| seen.details.installation_id.as_deref());

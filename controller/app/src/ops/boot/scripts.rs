@@ -6,7 +6,7 @@
 use std::{net::IpAddr, time::Duration};
 
 use fleet::{
-    AddressPool, EventKind, Finding, FindingId, HostRecord, SiteCache,
+    AddressPool, Finding, FindingId, HostRecord, SiteCache,
     boot::{BootRecord, OFFERED, RUNNING, Running},
 };
 use proto::MachineId;
@@ -219,7 +219,7 @@ fn render(
 /// Whether the host got the same answer a moment ago, and has neither been restarted nor reported a boot since.
 fn is_repeated(record: &HostRecord, answer: &str, now: Timestamp) -> bool {
     let host = &record.host.id;
-    let booted = record.started_at().max(record.event_at(host, &[EventKind::Rebooted]));
+    let booted = record.started_at().max(record.booted_at());
     record
         .finding(host, FindingId::BOOT_REQUEST)
         .is_some_and(|last| last.value == answer && Some(last.at) > booted && now.since(last.at) < REPEAT_INTERVAL)
