@@ -12,7 +12,8 @@ use fleet::{
 };
 use proto::{common, forge, health, site, site::PendingRequest, tenants};
 use rules::Purposes;
-use store::{AuditEvent, TokenSecret};
+use serde::{Serialize, de::DeserializeOwned};
+use store::{AuditEvent, PackUse, StoredCanary, TokenSecret};
 use tokio::sync::watch;
 
 use crate::{
@@ -21,7 +22,7 @@ use crate::{
     interlocks::Interlock,
     management::{Leases, ManagementNetwork},
     network::AdoptError,
-    ops::{Caller, OpError, OperationSettings, Operations},
+    ops::{Caller, OpError, OperationSettings, Operations, Page},
     reconcile::ReconcileCounters,
     rollout::{Rollouts, Started},
     site::Site,
@@ -134,13 +135,13 @@ impl Operations {
     }
 
     /// The partitions that match a filter, by key.
-    #[deprecated(note = "it cannot return the token of the next page: use `partition_id_page`")]
+    #[deprecated(note = "it cannot return the token of the next page: use `partition_page`")]
     pub async fn find_partition_ids(
         &self,
         caller: &Caller,
         filter: &forge::IbPartitionSearchFilter,
     ) -> Result<Vec<common::IbPartitionId>, OpError> {
-        Ok(self.partition_id_page(caller, filter).await?.ib_partition_ids)
+        Ok(self.partition_page(caller, filter).await?.ib_partition_ids)
     }
 
     /// Returns the settings for a change. Clones that were made before keep theirs.
@@ -154,7 +155,7 @@ macro_rules! without_field {
     ($($released:ident => $successor:ident($($argument:ident: $type:ty),*) -> $result:ty;)*) => {
         impl Operations {$(
             #[doc = concat!("Calls [`Self::", stringify!($successor), "`], and drops the details of its error.")]
-            #[deprecated(note = "its error lacks the field: add `_detailed` to its name")]
+            #[deprecated(note = "its error lacks the field: use the operation that its documentation names")]
             pub async fn $released(&self, caller: &Caller, $($argument: $type),*) -> Result<$result, OpError> {
                 Ok(Box::pin(self.$successor(caller, $($argument),*)).await?)
             }
@@ -175,6 +176,7 @@ without_field! {
         -> forge::Instance;
     attach_security_group => attach_security_group_detailed(vpc: &str, group: Option<&str>) -> ();
     audit_events => audit_events_detailed(request: &site::ListActsRequest) -> (Vec<AuditEvent>, String);
+    canaries => canary_page(request: &site::ListCanariesRequest) -> (Vec<StoredCanary>, String);
     create_api_token => create_api_token_detailed(request: site::CreateApiTokenRequest) -> (ApiToken, TokenSecret);
     create_partition => create_partition_detailed(request: forge::IbPartitionCreationRequest) -> forge::IbPartition;
     create_segment => create_segment_detailed(request: &site::CreateSegmentRequest) -> VpcPrefix;
@@ -190,14 +192,19 @@ without_field! {
     find_partitions => find_partitions_detailed(ids: &[common::IbPartitionId]) -> Vec<forge::IbPartition>;
     images => images_detailed(tenant: &str) -> Vec<tenants::Image>;
     instance_types => instance_types_detailed(tenant: &str) -> Vec<tenants::InstanceType>;
+    list_claims => claim_page(request: &site::ListClaimsRequest) -> site::ListClaimsResponse;
+    list_held_hosts => held_host_page(request: &site::ListHeldHostsRequest) -> site::HeldHosts;
     list_instances => list_instances_detailed(request: &site::ListInstancesRequest) -> site::ListInstancesResponse;
     list_servers => list_servers_detailed(request: &tenants::ListServersRequest) -> tenants::Servers;
+    pack_activations => pack_activation_page(request: &site::ListRulePackActivationsRequest) -> (Vec<PackUse>, String);
+    partition_id_page => partition_page(filter: &forge::IbPartitionSearchFilter) -> forge::IbPartitionIdList;
     peer_vpcs => peer_vpcs_detailed(request: &site::PeerVpcsRequest) -> ();
     put_image => put_image_detailed(request: tenants::Image) -> tenants::Image;
     put_security_group => put_security_group_detailed(request: site::SecurityGroup) -> SecurityGroup;
     put_ssh_key => put_ssh_key_detailed(request: tenants::SshKey) -> tenants::SshKey;
     release_instance => release_instance_detailed(request: forge::InstanceReleaseRequest) -> ();
     restart_instance => restart_instance_detailed(request: forge::InstancePowerRequest) -> ();
+    security_groups => security_group_page(tenant: &str, page: Page<'_>) -> (Vec<SecurityGroup>, String);
     server => server_detailed(request: &tenants::ServerRef) -> tenants::Server;
     set_server_power => set_server_power_detailed(request: &tenants::ServerRef, is_on: bool) -> tenants::Server;
     ssh_keys => ssh_keys_detailed(tenant: &str) -> Vec<tenants::SshKey>;
@@ -208,7 +215,35 @@ without_field! {
     update_tenant => update_tenant_detailed(request: tenants::UpdateTenantRequest) -> tenants::Tenant;
     update_vpc => update_vpc_detailed(request: &site::UpdateVpcRequest) -> VpcId;
     usage => usage_detailed(request: &tenants::ListUsageRequest) -> tenants::UsageRecords;
+    vpcs => vpc_page(tenant: &str, page: Page<'_>) -> (Vec<(Vpc, Vec<String>)>, String);
     wipe_records => wipe_records_detailed(request: &site::ListWipesRequest) -> (Vec<WipeRecord>, String);
+}
+
+impl Page<'_> {
+    /// Calls [`Self::last_key`], and drops the details of its error.
+    #[deprecated(note = "its error lacks the field: use `last_key`")]
+    pub fn after<K: DeserializeOwned>(self) -> Result<Option<K>, OpError> {
+        Ok(self.last_key()?)
+    }
+
+    /// Calls [`Self::last_key_or_plain`], and drops the details of its error.
+    #[deprecated(note = "its error lacks the field: use `last_key_or_plain`")]
+    pub fn after_or_plain<K: DeserializeOwned>(
+        self,
+        plain: impl FnOnce(&str) -> Option<K>,
+    ) -> Result<Option<K>, OpError> {
+        Ok(self.last_key_or_plain(plain)?)
+    }
+
+    /// Calls [`Self::pick`], and drops the details of its error.
+    #[deprecated(note = "its error lacks the field: use `pick`")]
+    pub fn select<T, K: Ord + Serialize + DeserializeOwned>(
+        self,
+        entries: impl IntoIterator<Item = T>,
+        key: impl FnMut(&T) -> K,
+    ) -> Result<(Vec<T>, String), OpError> {
+        Ok(self.pick(entries, key)?)
+    }
 }
 
 impl Interlock {

@@ -15,6 +15,7 @@ use crate::{
     ops::{
         caller::{Caller, Permission},
         context::Operations,
+        detailed_error::DetailedError,
         error::{OpError, invalid},
         paging::Page,
     },
@@ -64,11 +65,11 @@ impl OwnClaims<'_> {
 
 impl Operations {
     /// Returns a page of the claims, or of those on one resource.
-    pub async fn list_claims(
+    pub async fn claim_page(
         &self,
         caller: &Caller,
         request: &site::ListClaimsRequest,
-    ) -> Result<site::ListClaimsResponse, OpError> {
+    ) -> Result<site::ListClaimsResponse, DetailedError> {
         caller.require(Permission::Read)?;
         let asked = parse_resource(request.resource.trim())?;
         let held = self.held().await?;
@@ -90,7 +91,7 @@ impl Operations {
         rows.extend(claims.into_iter().map(|claim| row(claim.resource, claim.holder.to_string())));
         let page = Page::new("claims", &request.page_token, request.page_size);
         let key = |row: &site::Claim| (row.kind.clone(), row.resource.clone(), row.holder.clone());
-        let (claims, next_page_token) = page.select(rows, key)?;
+        let (claims, next_page_token) = page.pick(rows, key)?;
         Ok(site::ListClaimsResponse { claims, next_page_token })
     }
 

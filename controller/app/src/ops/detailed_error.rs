@@ -13,8 +13,6 @@ use store::StoreError;
 
 use super::{error::OpError, reason::Reason};
 
-const PAGE_TOKEN_FAULT: &str = "is not the next_page_token of this list";
-
 /// An [`OpError`] with the field of the request that it is about, if it is about one.
 #[derive(Debug, Clone, thiserror::Error)]
 #[error("{error}")]
@@ -53,7 +51,7 @@ pub(super) fn name_taken(kind: &str, name: &str) -> DetailedError {
 
 /// Returns the error for a token that no page has returned.
 pub(super) fn page_token_error() -> DetailedError {
-    invalid_field("page_token", PAGE_TOKEN_FAULT)
+    invalid_field("page_token", "is not the next_page_token of this list")
 }
 
 /// Returns one error for several invalid fields. Its message names them all, and its field is the first.
@@ -133,11 +131,6 @@ impl From<DetailedError> for OpError {
 
 impl From<OpError> for DetailedError {
     fn from(error: OpError) -> Self {
-        // Lists return an `OpError`, and this is the only one of theirs that is about a field.
-        if matches!(&error, OpError::InvalidArgument(why) if why.strip_prefix("page_token: ") == Some(PAGE_TOKEN_FAULT))
-        {
-            return page_token_error();
-        }
         Self { error: Box::new(error), fault: None }
     }
 }

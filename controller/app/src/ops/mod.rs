@@ -65,7 +65,9 @@ pub use instances::reserved_labels::is_protected;
 pub use instances::warnings::{config_warning, system_warning};
 pub(crate) use names::cached_host;
 pub use networks::deletion::network_state;
-pub use paging::{Page, PageSize, invalid_page_token};
+#[allow(deprecated, reason = "a released name stays")]
+pub use paging::invalid_page_token;
+pub use paging::{Page, PageSize};
 pub use quiet_hosts::{QuietHost, QuietHosts};
 pub use reason::Reason;
 pub use restore::fencing::RunningVersions;

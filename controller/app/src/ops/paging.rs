@@ -6,7 +6,10 @@ use serde::{Serialize, de::DeserializeOwned};
 use serde_json::json;
 use types::Timestamp;
 
-use super::{detailed_error::page_token_error, error::OpError};
+use super::{
+    detailed_error::{DetailedError, page_token_error},
+    error::OpError,
+};
 
 /// A page of large entries ends once it has this many bytes. Clients of gRPC accept 4 MiB by default.
 const MAX_PAGE_BYTES: usize = 3 << 20;
@@ -30,6 +33,7 @@ impl PageSize {
 
 /// The error for a token that no page has returned.
 #[must_use]
+#[deprecated(note = "it lacks the field: `Page::last_key` returns this error with it")]
 pub fn invalid_page_token() -> OpError {
     page_token_error().into()
 }
@@ -50,22 +54,22 @@ impl<'a> Page<'a> {
     }
 
     /// The key of the previous page's last entry; `None` for the first page.
-    pub fn after<K: DeserializeOwned>(self) -> Result<Option<K>, OpError> {
-        self.after_or_plain(|_| None)
+    pub fn last_key<K: DeserializeOwned>(self) -> Result<Option<K>, DetailedError> {
+        self.last_key_or_plain(|_| None)
     }
 
-    /// [`Page::after`] for a list whose tokens were plain text in an earlier release: `plain` reads the key in one of those.
-    pub fn after_or_plain<K: DeserializeOwned>(
+    /// [`Page::last_key`] for a list whose tokens were plain text in an earlier release: `plain` reads the key in one of those.
+    pub fn last_key_or_plain<K: DeserializeOwned>(
         self,
         plain: impl FnOnce(&str) -> Option<K>,
-    ) -> Result<Option<K>, OpError> {
+    ) -> Result<Option<K>, DetailedError> {
         if self.token.is_empty() {
             return Ok(None);
         }
         let json = BASE64URL_NOPAD.decode(self.token.as_bytes()).unwrap_or_default();
         match serde_json::from_slice::<(String, K)>(&json) {
             Ok((list, key)) if list == self.list => Ok(Some(key)),
-            _ => plain(self.token).map(Some).ok_or_else(invalid_page_token),
+            _ => plain(self.token).map(Some).ok_or_else(page_token_error),
         }
     }
 
@@ -103,25 +107,25 @@ impl<'a> Page<'a> {
         self
     }
 
-    /// Works like [`Page::select`] for entries that can be large: see [`Page::fitting`].
-    pub(super) fn select_fitting<T, K: Ord + Serialize + DeserializeOwned>(
+    /// Works like [`Page::pick`] for entries that can be large: see [`Page::fitting`].
+    pub(super) fn pick_fitting<T, K: Ord + Serialize + DeserializeOwned>(
         self,
         entries: impl IntoIterator<Item = T>,
         key: impl Fn(&T) -> K,
         size: impl Fn(&T) -> usize,
-    ) -> Result<(Vec<T>, String), OpError> {
-        let (mut entries, token) = self.select(entries, &key)?;
+    ) -> Result<(Vec<T>, String), DetailedError> {
+        let (mut entries, token) = self.pick(entries, &key)?;
         let earlier_token = self.fitting(entries.iter().map(size)).end(&mut entries, key);
         Ok((entries, if earlier_token.is_empty() { token } else { earlier_token }))
     }
 
     /// Its entries out of all in any order, sorted by their keys, which have to be unique; and the next page's token.
-    pub fn select<T, K: Ord + Serialize + DeserializeOwned>(
+    pub fn pick<T, K: Ord + Serialize + DeserializeOwned>(
         self,
         entries: impl IntoIterator<Item = T>,
         mut key: impl FnMut(&T) -> K,
-    ) -> Result<(Vec<T>, String), OpError> {
-        let (after, rows) = (self.after::<K>()?, self.rows() as usize);
+    ) -> Result<(Vec<T>, String), DetailedError> {
+        let (after, rows) = (self.last_key::<K>()?, self.rows() as usize);
         let keyed = entries.into_iter().map(|entry| (key(&entry), entry));
         let mut rest: Vec<_> = keyed.filter(|(key, _)| after.as_ref().is_none_or(|after| key > after)).collect();
         if rows < rest.len() {
@@ -146,7 +150,7 @@ mod tests {
     use super::*;
 
     fn page(entries: &[u32], token: &str, size: u32) -> (Vec<u32>, String) {
-        Page::new("numbers", token, size).select(entries.iter().copied(), |entry| *entry).unwrap()
+        Page::new("numbers", token, size).pick(entries.iter().copied(), |entry| *entry).unwrap()
     }
 
     #[test]
@@ -171,7 +175,7 @@ mod tests {
             let mut token = String::new();
             while pages.is_empty() || !token.is_empty() {
                 let page = Page::new("sizes", &token, size);
-                let (entries, next) = page.select_fitting(mebibytes, |entry| *entry, |entry| *entry << 20).unwrap();
+                let (entries, next) = page.pick_fitting(mebibytes, |entry| *entry, |entry| *entry << 20).unwrap();
                 pages.push(entries);
                 token = next;
             }
@@ -192,8 +196,8 @@ mod tests {
     fn a_truncated_token_and_that_of_another_list_are_refused() {
         let (_, token) = page(&[1, 2], "", 1);
         for (list, token) in [("others", token.as_str()), ("numbers", &token[..8]), ("numbers", "ü")] {
-            let error = Page::new(list, token, 1).select([1_u32, 2], |entry| *entry).unwrap_err();
-            assert_eq!(error.to_string(), invalid_page_token().to_string());
+            let error = Page::new(list, token, 1).pick([1_u32, 2], |entry| *entry).unwrap_err();
+            assert_eq!(error.field(), Some("page_token"));
         }
     }
 }

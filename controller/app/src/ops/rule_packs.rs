@@ -9,6 +9,7 @@ use types::Timestamp;
 use super::{
     caller::{Caller, Permission},
     context::{Operations, author_of_change},
+    detailed_error::DetailedError,
     error::{OpError, invalid},
     paging::{Page, PageSize},
 };
@@ -40,28 +41,28 @@ impl Operations {
     }
 
     /// A page of the activations of packs, newest first, and the next page's token.
-    pub async fn pack_activations(
+    pub async fn pack_activation_page(
         &self,
         caller: &Caller,
         request: &site::ListRulePackActivationsRequest,
-    ) -> Result<(Vec<PackUse>, String), OpError> {
+    ) -> Result<(Vec<PackUse>, String), DetailedError> {
         caller.require(Permission::Read)?;
         let page = Page::new("activations", &request.page_token, USES.of(request.page_size));
-        let before = page.after_or_plain(|token| token.strip_prefix("activation-")?.parse().ok())?;
+        let before = page.last_key_or_plain(|token| token.strip_prefix("activation-")?.parse().ok())?;
         let mut uses = self.store.read().await?.pack_uses_before(before, page.rows()).await?;
         let token = page.end(&mut uses, |(number, _)| *number);
         Ok((uses.into_iter().map(|(_, used)| used).collect(), token))
     }
 
     /// A page of the canaries, newest first, and the next page's token.
-    pub async fn canaries(
+    pub async fn canary_page(
         &self,
         caller: &Caller,
         request: &site::ListCanariesRequest,
-    ) -> Result<(Vec<StoredCanary>, String), OpError> {
+    ) -> Result<(Vec<StoredCanary>, String), DetailedError> {
         caller.require(Permission::Read)?;
         let page = Page::new("canaries", &request.page_token, CANARIES.of(request.page_size));
-        let before = page.after_or_plain(|token| token.strip_prefix("canary-")?.parse().ok())?;
+        let before = page.last_key_or_plain(|token| token.strip_prefix("canary-")?.parse().ok())?;
         let mut canaries = self.store.read().await?.canaries_before(before, page.rows()).await?;
         let token = page.end(&mut canaries, |canary| canary.number);
         Ok((canaries, token))

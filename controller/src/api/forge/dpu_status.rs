@@ -4,7 +4,7 @@ use std::net::IpAddr;
 
 use app::{
     facts::AGENT_SOURCE,
-    ops::{Caller, OpError, Page, dpu_id, instance_id, invalid, optional_version},
+    ops::{Caller, DetailedError, OpError, Page, dpu_id, instance_id, invalid, optional_version},
 };
 use fleet::{Observation, ObservationDetails};
 use ipnet::IpNet;
@@ -21,9 +21,9 @@ impl ForgeService {
         &self,
         cache: &fleet::SiteCache,
         request: &forge::ManagedHostNetworkStatusRequest,
-    ) -> Result<forge::ManagedHostNetworkStatusResponse, OpError> {
+    ) -> Result<forge::ManagedHostNetworkStatusResponse, DetailedError> {
         let page = Page::new("dpu-network-statuses", &request.page_token, request.page_size);
-        let (dpus, next_page_token) = page.select(cache.last_reports(), |(dpu, ..)| dpu.to_string())?;
+        let (dpus, next_page_token) = page.pick(cache.last_reports(), |(dpu, ..)| dpu.to_string())?;
         let mut all = Vec::with_capacity(dpus.len());
         for (dpu, at, record) in dpus {
             tokio::task::consume_budget().await;

@@ -2,7 +2,7 @@
 
 use std::net::IpAddr;
 
-use app::ops::{OpError, Page, PageSize, invalid};
+use app::ops::{DetailedError, OpError, Page, PageSize, invalid};
 use fleet::{
     Address, SiteCache,
     network::{PoolUse, pool_uses},
@@ -20,9 +20,12 @@ pub(super) fn all_addresses(site: &SiteCache) -> site::ListAddressesResponse {
     site::ListAddressesResponse { addresses }
 }
 
-pub(super) fn address_page(site: &SiteCache, request: &site::AddressPageRequest) -> Result<site::AddressPage, OpError> {
+pub(super) fn address_page(
+    site: &SiteCache,
+    request: &site::AddressPageRequest,
+) -> Result<site::AddressPage, DetailedError> {
     let page = Page::new("addresses", &request.page_token, PAGE.of(request.page_size));
-    let after = page.after_or_plain(|token| token.parse().ok())?;
+    let after = page.last_key_or_plain(|token| token.parse().ok())?;
     let mut addresses = site.addresses_after(after).take(page.rows() as usize).collect();
     let next_page_token = page.end(&mut addresses, |last: &Address| last.address);
     let addresses = addresses.into_iter().map(|held| address_to_proto(site, held)).collect();
@@ -34,7 +37,7 @@ impl SiteService {
         &self,
         site: &SiteCache,
         request: &site::ListPoolsRequest,
-    ) -> Result<site::ListPoolsResponse, OpError> {
+    ) -> Result<site::ListPoolsResponse, DetailedError> {
         let network = &*self.ops.active_network()?;
         let view = |pool: PoolUse| site::Pool {
             pool: pool.pool,
@@ -47,7 +50,7 @@ impl SiteService {
         };
         let pools = pool_uses(site, network);
         let page = Page::new("pools", &request.page_token, request.page_size);
-        let (pools, next_page_token) = page.select(with_positions(&pools), pool_key)?;
+        let (pools, next_page_token) = page.pick(with_positions(&pools), pool_key)?;
         let pools = pools.into_iter().map(|(_, pool)| view(pool.clone())).collect();
         Ok(site::ListPoolsResponse { pools, next_page_token })
     }

@@ -1,6 +1,6 @@
 //! Lists DPUs.
 
-use app::ops::OpError;
+use app::ops::{DetailedError, OpError};
 use fleet::{Dpu, HostRecord, SiteCache};
 use proto::site;
 use store::StoreError;
@@ -26,13 +26,13 @@ impl SiteService {
         &self,
         cache: &SiteCache,
         request: site::ListDpusRequest,
-    ) -> Result<site::ListDpusResponse, OpError> {
+    ) -> Result<site::ListDpusResponse, DetailedError> {
         let of_host = |record: &HostRecord| -> Vec<site::DpuStatus> {
             record.dpus.iter().map(|dpu| summary::dpu(&self.ops, record, dpu)).collect()
         };
         if !request.host.is_empty() {
             let missing = || OpError::Store(StoreError::missing("host", request.host.escape_default()));
-            let record = cache.find_one_machine(&request.host)?.ok_or_else(missing)?;
+            let record = cache.find_one_machine(&request.host).map_err(OpError::from)?.ok_or_else(missing)?;
             let dpus = record.dpus.iter().map(|dpu| self.dpu_in_full(cache, &record, dpu)).collect();
             return Ok(site::ListDpusResponse { dpus, ..site::ListDpusResponse::default() });
         }

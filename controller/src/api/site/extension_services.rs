@@ -1,6 +1,6 @@
 //! Lists extension services.
 
-use app::ops::{OpError, Page};
+use app::ops::{DetailedError, OpError, Page};
 use fleet::{ExtensionService, SiteCache};
 use proto::site;
 use store::StoreError;
@@ -22,10 +22,10 @@ pub(super) fn service_versions(
 pub(super) fn services(
     site: &SiteCache,
     request: &site::ListExtensionServicesRequest,
-) -> Result<site::ListExtensionServicesResponse, OpError> {
+) -> Result<site::ListExtensionServicesResponse, DetailedError> {
     let all = site.services.all();
     let page = Page::new("extension-services", &request.page_token, request.page_size);
-    let (services, next_page_token) = page.select(all, |it| (it.name.clone(), it.version.number()))?;
+    let (services, next_page_token) = page.pick(all, |it| (it.name.clone(), it.version.number()))?;
     let services = services.iter().map(|service| service_to_proto(service)).collect();
     Ok(site::ListExtensionServicesResponse { services, next_page_token })
 }

@@ -2,7 +2,7 @@
 
 use std::{str::FromStr, sync::Arc};
 
-use app::ops::{OpError, Page, invalid};
+use app::ops::{DetailedError, OpError, Page, invalid};
 use fleet::{HostRecord, SiteCache};
 use proto::site;
 
@@ -78,7 +78,7 @@ impl SiteService {
         &self,
         site: &SiteCache,
         request: site::ListHostsRequest,
-    ) -> Result<site::ListHostsResponse, OpError> {
+    ) -> Result<site::ListHostsResponse, DetailedError> {
         let (filter, order) = (self.host_filter(site, &request)?, request.order.parse::<HostOrder>()?);
         let (token, size) = (request.page_token.as_str(), request.page_size);
         let view = |record: &HostRecord| self.matching(&filter, site, record);
@@ -86,7 +86,8 @@ impl SiteService {
             self.page_by_name(site, token, size, view).await?
         } else {
             let page = Page::new(order.list(), token, size);
-            let last = page.after_or_plain(|token| token.contains('\n').then(|| token.to_owned()))?.unwrap_or_default();
+            let last =
+                page.last_key_or_plain(|token| token.contains('\n').then(|| token.to_owned()))?.unwrap_or_default();
             let hosts = order.after(site, &filter, &last, size as usize).await;
             scan(hosts.into_iter(), size, |record| page.token_after(order.key(record)), view).await
         };
@@ -101,9 +102,9 @@ impl SiteService {
         token: &str,
         size: u32,
         view: impl Fn(&HostRecord) -> Option<T>,
-    ) -> Result<(Vec<T>, String), OpError> {
+    ) -> Result<(Vec<T>, String), DetailedError> {
         let page = Page::new(HostOrder::Name.list(), token, size);
-        let last: String = match page.after_or_plain(|name| site.has_name(name).then(|| name.to_owned())) {
+        let last: String = match page.last_key_or_plain(|name| site.has_name(name).then(|| name.to_owned())) {
             Ok(last) => last.unwrap_or_default(),
             Err(error) => self.ops.deleted_host_error(token).await.map(|_| token.to_owned()).ok_or(error)?,
         };

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use app::{
     act::JournalEntry,
-    ops::{OpError, Page, WorkDetails, names_segments, reportable_facts},
+    ops::{DetailedError, Page, WorkDetails, names_segments, reportable_facts},
 };
 use bmc::Access as Bmc;
 use fleet::{Dpu, Host, HostRecord, Instance, WorkOrder, network::changing_links};
@@ -22,10 +22,10 @@ pub(super) fn work_to_proto(WorkDetails { order, host, dpus, instance }: WorkDet
 pub(super) fn work_page(
     orders: &[(WorkOrder, Arc<HostRecord>)],
     request: &site::ListWorkRequest,
-) -> Result<site::ListWorkResponse, OpError> {
+) -> Result<site::ListWorkResponse, DetailedError> {
     let (page, now) = (Page::new("work-orders", &request.page_token, request.page_size), Timestamp::now());
     let (orders, next_page_token) =
-        page.select(orders, |(order, _)| (order.line.intended_at.micros(), order.line.number, order.host.to_string()))?;
+        page.pick(orders, |(order, _)| (order.line.intended_at.micros(), order.line.number, order.host.to_string()))?;
     let orders = orders.into_iter().map(|(order, record)| work_of_record(order, record, now)).collect();
     Ok(site::ListWorkResponse { orders, next_page_token })
 }

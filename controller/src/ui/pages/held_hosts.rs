@@ -32,7 +32,7 @@ pub(super) async fn load(sources: &PageSources, filters: Filters) -> Result<Held
     let mut request = ListHeldHostsRequest::default();
     filters.get("from").clone_into(&mut request.page_token);
     request.page_size = ROWS as u32;
-    let page = ops.list_held_hosts(&viewer(), &request).await.map_err(site_status)?;
+    let page = ops.held_host_page(&viewer(), &request).await.map_err(site_status)?;
     let mut interlocks = ops.list_interlocks(&viewer()).await.map_err(site_status)?;
     interlocks.hosts = page.hosts;
     Ok(HeldHostsPage { interlocks, next: page.next_page_token, filters })

@@ -1,6 +1,10 @@
 //! Every list of the protocol has pages, unless its length does not grow with the site.
 
-use prost_reflect::{DescriptorPool, MethodDescriptor};
+use prost::Message as _;
+use prost_reflect::{DescriptorPool, DynamicMessage, MethodDescriptor, Value};
+use tonic::{Code, Request};
+
+use crate::support::{config, raw_call, start};
 
 /// These calls have no pages themselves. The second call of each pair lists the same in pages.
 const PAGED_BY_ANOTHER: [(&str, &str); 5] = [
@@ -55,4 +59,27 @@ fn every_list_has_pages_or_stays_short() {
     for (_, other) in PAGED_BY_ANOTHER {
         assert!(calls.iter().any(|call| call.name() == other && has_pages(call)), "{other}");
     }
+}
+
+/// An `OpError` anywhere between a list and its handler would drop the field.
+#[tokio::test(flavor = "multi_thread")]
+async fn every_list_names_the_field_of_a_wrong_token() {
+    let dir = testbed::test_dir();
+    let daemon = start(dir.path(), config(dir.path(), "")).await;
+    let channel = daemon.channel().await;
+    let pool = DescriptorPool::decode(proto::DESCRIPTORS).unwrap();
+    let mut lists = 0;
+    for call in pool.services().flat_map(|service| Vec::from_iter(service.methods())) {
+        let mut request = DynamicMessage::new(call.input());
+        let takes_token = request.try_set_field_by_name("page_token", Value::String("garbage".into())).is_ok();
+        if !takes_token || !has_pages(&call) {
+            continue;
+        }
+        let refusal = raw_call(&channel, &call, Request::new(request.encode_to_vec())).await.expect_err(call.name());
+        let field = refusal.metadata().get(proto::ERROR_FIELD).map(|field| field.to_str().unwrap());
+        assert_eq!((refusal.code(), field), (Code::InvalidArgument, Some("page_token")), "{}: {refusal}", call.name());
+        lists += 1;
+    }
+    assert!(lists > 20, "only {lists} lists were found");
+    daemon.stop().await;
 }

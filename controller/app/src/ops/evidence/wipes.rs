@@ -135,7 +135,7 @@ impl Operations {
         let mut filter = WipeFilter {
             serial: given("serial", &request.serial)?,
             instance: given("instance_id", &request.instance_id)?.map(|id| id.to_lowercase()),
-            before: page.after_or_plain(|token| token.parse().ok())?,
+            before: page.last_key_or_plain(|token| token.parse().ok())?,
             tenant: caller.tenant().map(str::to_owned),
             ..WipeFilter::default()
         };

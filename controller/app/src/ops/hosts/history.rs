@@ -54,7 +54,7 @@ impl Operations {
         };
         let size = if request.page_size == 0 { request.limit } else { request.page_size };
         let page = Page::new("audit-events", &request.page_token, AUDIT_PAGE.of(size));
-        let before = page.after_or_plain(time_and_id::<String>)?;
+        let before = page.last_key_or_plain(time_and_id::<String>)?;
         let before = before.as_ref().map(|(at, id)| (*at, id.as_str()));
         // PostgreSQL takes no text with a NUL.
         if before.is_some_and(|(_, id)| id.contains('\0')) {

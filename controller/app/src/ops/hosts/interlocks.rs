@@ -25,6 +25,7 @@ use crate::{
     ops::{
         caller::{Caller, Permission},
         context::{Change, Operations},
+        detailed_error::DetailedError,
         error::{OpError, invalid},
         evidence::waiver::waive_wipe,
         paging::{Page, PageSize},
@@ -62,14 +63,14 @@ impl Operations {
     }
 
     /// Returns a page of the held hosts, by name.
-    pub async fn list_held_hosts(
+    pub async fn held_host_page(
         &self,
         caller: &Caller,
         request: &site::ListHeldHostsRequest,
-    ) -> Result<site::HeldHosts, OpError> {
+    ) -> Result<site::HeldHosts, DetailedError> {
         caller.require(Permission::Read)?;
         let page = Page::new("held-hosts", &request.page_token, PAGE.of(request.page_size));
-        let (held, next_page_token) = page.select(self.held_hosts().await?, |record| natural_key(&record.host.name))?;
+        let (held, next_page_token) = page.pick(self.held_hosts().await?, |record| natural_key(&record.host.name))?;
         let hosts = held.iter().filter_map(|record| Held::of(record)).map(Held::to_proto).collect();
         Ok(site::HeldHosts { hosts, next_page_token })
     }

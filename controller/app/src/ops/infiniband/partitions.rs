@@ -180,11 +180,11 @@ impl Operations {
     }
 
     /// Returns a page of the partitions that match a filter, by key, and the token of the next page.
-    pub async fn partition_id_page(
+    pub async fn partition_page(
         &self,
         caller: &Caller,
         filter: &forge::IbPartitionSearchFilter,
-    ) -> Result<forge::IbPartitionIdList, OpError> {
+    ) -> Result<forge::IbPartitionIdList, DetailedError> {
         caller.require(Permission::ReadBelongings)?;
         let mut all = self.store.cached().await?.partitions.all();
         all.retain(|one| {
@@ -193,7 +193,7 @@ impl Operations {
                 && filter.name.as_ref().is_none_or(|name| *name == one.metadata.name)
         });
         let page = Page::new("partitions", &filter.page_token, filter.page_size);
-        let (partitions, next_page_token) = page.select(all, |one| one.pkey)?;
+        let (partitions, next_page_token) = page.pick(all, |one| one.pkey)?;
         let ib_partition_ids = partitions.iter().map(|one| one.id.into()).collect();
         Ok(forge::IbPartitionIdList { ib_partition_ids, next_page_token })
     }

@@ -66,7 +66,7 @@ impl Operations {
     ) -> Result<site::ListInstancesResponse, DetailedError> {
         caller.require(Permission::ReadInstances)?;
         let mut page = Page::new("instances", &request.page_token, PAGE.of(request.page_size));
-        let after = page.after_or_plain(time_and_id::<InstanceId>)?;
+        let after = page.last_key_or_plain(time_and_id::<InstanceId>)?;
         let cache = self.store.cached().await?;
         let missing = || OpError::from(StoreError::missing("VPC", request.vpc.escape_default())).about("vpc");
         let vpc = (!request.vpc.is_empty())

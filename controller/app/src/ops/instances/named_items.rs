@@ -218,7 +218,7 @@ impl Operations {
             (comes_last, item.tenant.clone(), item.name.clone())
         };
         let page = Page::new(kind, &request.page_token, request.page_size);
-        Ok(page.select_fitting(items, key, |item| item_bytes(item))?)
+        page.pick_fitting(items, key, |item| item_bytes(item))
     }
 
     async fn items(&self, caller: &Caller, tenant: &str) -> Result<Vec<Arc<NamedItem>>, DetailedError> {

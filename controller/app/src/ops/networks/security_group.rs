@@ -40,19 +40,19 @@ impl Operations {
     }
 
     /// A page of the groups by name, with the token of the next.
-    pub async fn security_groups(
+    pub async fn security_group_page(
         &self,
         caller: &Caller,
         tenant: &str,
         page: Page<'_>,
-    ) -> Result<(Vec<SecurityGroup>, String), OpError> {
+    ) -> Result<(Vec<SecurityGroup>, String), DetailedError> {
         caller.require(Permission::ReadBelongings)?;
         let site = self.store.cached().await?;
         let networks = site.networks();
         let asked = TenantFilter::from_request(tenant);
         let seen = networks.groups().filter(|group| caller.lists(&asked, &group.tenant));
         let (groups, next) =
-            page.select_fitting(seen, |group| group.name.clone(), |group| group.rules.len() * RULE_BYTES)?;
+            page.pick_fitting(seen, |group| group.name.clone(), |group| group.rules.len() * RULE_BYTES)?;
         Ok((groups.into_iter().map(|group| shown(caller, group.clone())).collect(), next))
     }
 

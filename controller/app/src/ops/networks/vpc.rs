@@ -44,18 +44,18 @@ impl Operations {
     }
 
     /// A page of the VPCs by name, or of a tenant's, each with the names of its peers, and the token of the next page.
-    pub async fn vpcs(
+    pub async fn vpc_page(
         &self,
         caller: &Caller,
         tenant: &str,
         page: Page<'_>,
-    ) -> Result<(Vec<(Vpc, Vec<String>)>, String), OpError> {
+    ) -> Result<(Vec<(Vpc, Vec<String>)>, String), DetailedError> {
         caller.require(Permission::ReadBelongings)?;
         let site = self.store.cached().await?;
         let networks = site.networks();
         let asked = TenantFilter::from_request(tenant);
         let (vpcs, next) =
-            page.select(networks.vpcs().filter(|vpc| caller.lists(&asked, &vpc.tenant)), |vpc| vpc.name.clone())?;
+            page.pick(networks.vpcs().filter(|vpc| caller.lists(&asked, &vpc.tenant)), |vpc| vpc.name.clone())?;
         Ok((vpcs.into_iter().map(|vpc| shown(&networks, caller, vpc)).collect(), next))
     }
 

@@ -47,7 +47,7 @@ impl Operations {
         }
         let page = Page::new("public addresses", &request.page_token, PAGE_SIZE.of(request.page_size));
         let key = |public: &Arc<PublicAddress>| (public.tenant.clone(), public.name.clone());
-        let (page, next_page_token) = page.select(addresses, key)?;
+        let (page, next_page_token) = page.pick(addresses, key)?;
         let viewer = Viewer::new(self, &cache, caller);
         let mut public_addresses = Vec::new();
         for public in page {

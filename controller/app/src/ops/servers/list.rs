@@ -83,7 +83,7 @@ impl Operations {
     async fn server_page(&self, caller: &Caller, request: &ListServersRequest) -> Result<Servers, DetailedError> {
         let cache = self.store.cached().await?;
         let mut page = Page::new("servers", &request.page_token, PAGE.of(request.page_size));
-        let after: Option<SortKey> = page.after()?;
+        let after: Option<SortKey> = page.last_key()?;
         let hosts = rented_hosts(&cache, caller, &TenantFilter::from_request(&request.tenant));
 
         let mut instances: Vec<&Instance> = hosts.iter().filter_map(|record| record.instance.as_ref()).collect();

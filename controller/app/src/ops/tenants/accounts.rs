@@ -140,7 +140,7 @@ impl Operations {
         let site = self.store.cached().await?;
         let all = caller.tenant().map_or_else(|| site.tenants.all(), |own| site.tenants.get(own));
         let page = Page::new("tenants", &request.page_token, request.page_size);
-        let (page, next_page_token) = page.select(all, |tenant| tenant.name.clone())?;
+        let (page, next_page_token) = page.pick(all, |tenant| tenant.name.clone())?;
         let mut tenants = Vec::new();
         for tenant in page {
             tokio::task::consume_budget().await;

@@ -72,7 +72,7 @@ impl Operations {
     ) -> Result<InstanceTypes, DetailedError> {
         let all = self.instance_types_detailed(caller, &request.tenant).await?;
         let page = Page::new("instance-types", &request.page_token, request.page_size);
-        let (types, next_page_token) = page.select(all, |one| one.name.clone())?;
+        let (types, next_page_token) = page.pick(all, |one| one.name.clone())?;
         Ok(InstanceTypes { types, next_page_token })
     }
 

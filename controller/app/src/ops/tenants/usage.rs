@@ -38,7 +38,7 @@ impl Operations {
         let from = clock.usage_at(from);
         let to = to.map_or(now, |to| clock.usage_at(to).min(now));
         let page = Page::new("usage", &request.page_token, PAGE.of(request.page_size));
-        let mut after: Option<(Timestamp, InstanceId)> = page.after()?;
+        let mut after: Option<(Timestamp, InstanceId)> = page.last_key()?;
         if let Some(own) = caller.tenant() {
             // A deleted tenant can have had its name.
             let since = match site.tenants.get(own).pop() {

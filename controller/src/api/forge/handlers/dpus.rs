@@ -4,7 +4,7 @@ use prost::Message as _;
 use proto::forge;
 use tonic::{Request, Response, Status, codegen::BoxStream};
 
-use super::convert::{ForgeResult, respond};
+use super::convert::{ForgeResult, reasoned, respond};
 use crate::api::{
     call::{Callers as _, forge_status},
     forge::{dpu_status::parse_status, service::ForgeService},
@@ -43,7 +43,7 @@ pub(super) async fn get_all_managed_host_network_status(
     request: Request<forge::ManagedHostNetworkStatusRequest>,
 ) -> ForgeResult<forge::ManagedHostNetworkStatusResponse> {
     let (cache, request) = service.for_reader(request).await?;
-    respond(service.statuses(&cache, &request).await)
+    reasoned(service.statuses(&cache, &request).await)
 }
 
 pub(super) async fn get_agent_build_part(

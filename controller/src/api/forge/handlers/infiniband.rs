@@ -46,7 +46,7 @@ pub(super) async fn find_ib_partition_ids(
     request: Request<forge::IbPartitionSearchFilter>,
 ) -> ForgeResult<forge::IbPartitionIdList> {
     let (caller, request) = service.split(request);
-    respond(service.ops.partition_id_page(&caller, &request).await)
+    reasoned(service.ops.partition_page(&caller, &request).await)
 }
 
 pub(super) async fn find_ib_partitions_by_ids(

@@ -64,10 +64,10 @@ pub(super) async fn list_api_tokens(
 ) -> SiteResult<site::ApiTokens> {
     let (caller, request) = service.split(request);
     let page = Page::new("tokens", &request.page_token, request.page_size);
-    let all = service.ops.api_tokens(&caller).await;
+    let all = service.ops.api_tokens(&caller).await.map_err(site_status)?;
     let listed = |token| token_to_proto(&service.ops, token);
-    let page = all.and_then(|all| page.select(all.into_iter().map(listed), |token| token.name.clone()));
-    respond(page.map(|(tokens, next_page_token)| site::ApiTokens { tokens, next_page_token }))
+    let page = page.pick(all.into_iter().map(listed), |token| token.name.clone());
+    reasoned(page.map(|(tokens, next_page_token)| site::ApiTokens { tokens, next_page_token }))
 }
 
 pub(super) async fn confirm_api_tokens(

@@ -4,8 +4,11 @@ use app::ops::Page;
 use proto::site;
 use tonic::Request;
 
-use super::convert::{SiteResult, respond};
-use crate::api::{call::Callers as _, site::service::SiteService};
+use super::convert::{SiteResult, reasoned, respond};
+use crate::api::{
+    call::{Callers as _, site_status},
+    site::service::SiteService,
+};
 
 pub(super) async fn get_host_bmcs(
     service: &SiteService,
@@ -21,9 +24,9 @@ pub(super) async fn list_bmc_keys(
 ) -> SiteResult<site::BmcKeys> {
     let (caller, request) = service.split(request);
     let page = Page::new("bmc-keys", &request.page_token, request.page_size);
-    let all = service.ops.bmc_keys(&caller, &request).await;
-    let page = all.and_then(|all| page.select(all, |key| (key.machine.clone(), key.url.clone())));
-    respond(page.map(|(keys, next_page_token)| site::BmcKeys { keys, next_page_token }))
+    let all = service.ops.bmc_keys(&caller, &request).await.map_err(site_status)?;
+    let page = page.pick(all, |key| (key.machine.clone(), key.url.clone()));
+    reasoned(page.map(|(keys, next_page_token)| site::BmcKeys { keys, next_page_token }))
 }
 
 pub(super) async fn accept_bmc_key(

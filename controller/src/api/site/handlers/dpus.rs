@@ -6,7 +6,7 @@ use app::ops::IssuedToken;
 use proto::site;
 use tonic::Request;
 
-use super::convert::{SiteResult, respond};
+use super::convert::{SiteResult, reasoned, respond};
 use crate::api::{
     call::{Callers as _, site_status},
     issuer::no_issuer,
@@ -18,7 +18,7 @@ pub(super) async fn list_dpus(
     request: Request<site::ListDpusRequest>,
 ) -> SiteResult<site::ListDpusResponse> {
     let (cache, request) = service.for_reader(request).await?;
-    respond(service.dpus(&cache, request).await)
+    reasoned(service.dpus(&cache, request).await)
 }
 
 pub(super) async fn get_dpu(service: &SiteService, request: Request<site::DpuRef>) -> SiteResult<site::DpuStatus> {

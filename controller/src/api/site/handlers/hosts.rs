@@ -4,7 +4,7 @@ use app::ops::{Page, host_labels};
 use proto::site;
 use tonic::Request;
 
-use super::convert::{SiteResult, respond};
+use super::convert::{SiteResult, reasoned, respond};
 use crate::{
     access::Admission,
     api::{
@@ -64,8 +64,9 @@ pub(super) async fn list_expected_hosts(
 ) -> SiteResult<site::ExpectedHosts> {
     let (caller, request) = service.split(request);
     let page = Page::new("expected-hosts", &request.page_token, request.page_size);
-    let page = service.ops.expected_hosts(&caller).await.and_then(|all| page.select(all, |host| host.name.clone()));
-    respond(page.map(|(hosts, next_page_token)| site::ExpectedHosts { hosts, next_page_token }))
+    let all = service.ops.expected_hosts(&caller).await.map_err(site_status)?;
+    let page = page.pick(all, |host| host.name.clone());
+    reasoned(page.map(|(hosts, next_page_token)| site::ExpectedHosts { hosts, next_page_token }))
 }
 
 pub(super) async fn remove_expected_host(service: &SiteService, request: Request<site::HostRef>) -> SiteResult<()> {
@@ -87,7 +88,7 @@ pub(super) async fn list_hosts(
     request: Request<site::ListHostsRequest>,
 ) -> SiteResult<site::ListHostsResponse> {
     let (cache, request) = service.for_reader(request).await?;
-    respond(service.list(&cache, request).await)
+    reasoned(service.list(&cache, request).await)
 }
 
 pub(super) async fn watch_hosts(
@@ -108,9 +109,9 @@ pub(super) async fn list_deleted_host_page(
 ) -> SiteResult<site::DeletedHostPage> {
     let (caller, request) = service.split(request);
     let page = Page::new("deleted-hosts", &request.page_token, request.page_size);
-    let all = service.ops.deleted_hosts(&caller).await.map(deleted_hosts_to_proto);
-    let page = all.and_then(|all| page.select(all.hosts, |host| (host.name.clone(), host.machine_id.clone())));
-    respond(page.map(|(hosts, next_page_token)| site::DeletedHostPage { hosts, next_page_token }))
+    let all = service.ops.deleted_hosts(&caller).await.map(deleted_hosts_to_proto).map_err(site_status)?;
+    let page = page.pick(all.hosts, |host| (host.name.clone(), host.machine_id.clone()));
+    reasoned(page.map(|(hosts, next_page_token)| site::DeletedHostPage { hosts, next_page_token }))
 }
 
 pub(super) async fn label_host(

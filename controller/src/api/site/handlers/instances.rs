@@ -31,7 +31,7 @@ pub(super) async fn list_extension_services(
     request: Request<site::ListExtensionServicesRequest>,
 ) -> SiteResult<site::ListExtensionServicesResponse> {
     let (cache, request) = service.for_reader(request).await?;
-    respond(services(&cache, &request))
+    reasoned(services(&cache, &request))
 }
 
 pub(super) async fn get_extension_service(

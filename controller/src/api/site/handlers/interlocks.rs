@@ -3,7 +3,7 @@
 use proto::site;
 use tonic::Request;
 
-use super::convert::{SiteResult, respond};
+use super::convert::{SiteResult, reasoned, respond};
 use crate::api::{call::Callers as _, site::service::SiteService};
 
 pub(super) async fn resume_site(
@@ -26,7 +26,7 @@ pub(super) async fn list_held_hosts(
     request: Request<site::ListHeldHostsRequest>,
 ) -> SiteResult<site::HeldHosts> {
     let (caller, request) = service.split(request);
-    respond(service.ops.list_held_hosts(&caller, &request).await)
+    reasoned(service.ops.held_host_page(&caller, &request).await)
 }
 
 pub(super) async fn pass_interlock(

@@ -44,7 +44,7 @@ pub(super) async fn list_vpcs(
 ) -> SiteResult<site::ListVpcsResponse> {
     let (caller, request) = service.split(request);
     let page = Page::new("vpcs", &request.page_token, request.page_size);
-    let (listed, next_page_token) = service.ops.vpcs(&caller, &request.tenant, page).await.map_err(site_status)?;
+    let (listed, next_page_token) = service.ops.vpc_page(&caller, &request.tenant, page).await.map_err(site_status)?;
     let mut vpcs = Vec::new();
     for (vpc, peers) in listed {
         vpcs.push(whole_vpc(service, &caller, vpc, peers).await.map_err(site_status)?);
@@ -123,7 +123,7 @@ pub(super) async fn list_address_page(
     request: Request<site::AddressPageRequest>,
 ) -> SiteResult<site::AddressPage> {
     let (cache, request) = service.for_reader(request).await?;
-    respond(address_page(&cache, &request))
+    reasoned(address_page(&cache, &request))
 }
 
 pub(super) async fn list_leases(
@@ -139,7 +139,7 @@ pub(super) async fn list_claims(
     request: Request<site::ListClaimsRequest>,
 ) -> SiteResult<site::ListClaimsResponse> {
     let (caller, request) = service.split(request);
-    respond(service.ops.list_claims(&caller, &request).await)
+    reasoned(service.ops.claim_page(&caller, &request).await)
 }
 
 pub(super) async fn check_claims(
@@ -155,7 +155,7 @@ pub(super) async fn list_pools(
     request: Request<site::ListPoolsRequest>,
 ) -> SiteResult<site::ListPoolsResponse> {
     let (cache, request) = service.for_reader(request).await?;
-    respond(service.pools(&cache, &request))
+    reasoned(service.pools(&cache, &request))
 }
 
 pub(super) async fn release_address(

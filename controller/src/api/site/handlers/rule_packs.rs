@@ -4,7 +4,7 @@ use proto::site;
 use store::CanaryOutcome;
 use tonic::{Request, Response};
 
-use super::convert::{SiteResult, respond};
+use super::convert::{SiteResult, reasoned, respond};
 use crate::api::{
     call::Callers as _,
     site::{
@@ -30,7 +30,7 @@ pub(super) async fn list_rule_pack_activations(
     request: Request<site::ListRulePackActivationsRequest>,
 ) -> SiteResult<site::RulePackActivations> {
     let (caller, request) = service.split(request);
-    respond(service.ops.pack_activations(&caller, &request).await.map(|(uses, next_page_token)| {
+    reasoned(service.ops.pack_activation_page(&caller, &request).await.map(|(uses, next_page_token)| {
         let packs = service.packs_to_proto(uses, request.page_token.is_empty());
         site::RulePackActivations { packs, next_page_token }
     }))
@@ -41,8 +41,8 @@ pub(super) async fn list_canaries(
     request: Request<site::ListCanariesRequest>,
 ) -> SiteResult<site::Canaries> {
     let (caller, request) = service.split(request);
-    let page = service.ops.canaries(&caller, &request).await;
-    respond(page.map(|(page, next_page_token)| site::Canaries { canaries: canaries_to_proto(page), next_page_token }))
+    let page = service.ops.canary_page(&caller, &request).await;
+    reasoned(page.map(|(page, next_page_token)| site::Canaries { canaries: canaries_to_proto(page), next_page_token }))
 }
 
 pub(super) async fn get_rule_pack(

@@ -38,7 +38,7 @@ pub(super) async fn list_security_groups(
     let (caller, request) = service.split(request);
     let page = Page::new("security-groups", &request.page_token, request.page_size);
     let (listed, next_page_token) =
-        service.ops.security_groups(&caller, &request.tenant, page).await.map_err(site_status)?;
+        service.ops.security_group_page(&caller, &request.tenant, page).await.map_err(site_status)?;
     let mut groups = Vec::new();
     for group in listed {
         groups.push(shown_group(&service.ops, group).await.map_err(site_status)?);

@@ -3,11 +3,11 @@
 use proto::site;
 use tonic::Request;
 
-use super::convert::{SiteResult, respond};
+use super::convert::{SiteResult, reasoned, respond};
 use crate::{
     access::Admission,
     api::{
-        call::Callers as _,
+        call::{Callers as _, site_status},
         site::{
             follow::WorkStream,
             service::SiteService,
@@ -21,7 +21,8 @@ pub(super) async fn list_work(
     request: Request<site::ListWorkRequest>,
 ) -> SiteResult<site::ListWorkResponse> {
     let (caller, request) = service.split(request);
-    respond(service.ops.open_work(&caller, &request.host).await.and_then(|orders| work_page(&orders, &request)))
+    let orders = service.ops.open_work(&caller, &request.host).await.map_err(site_status)?;
+    reasoned(work_page(&orders, &request))
 }
 
 pub(super) async fn follow_work(
