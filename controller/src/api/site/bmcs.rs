@@ -43,7 +43,8 @@ impl SiteService {
 
 fn answers(machine: &str, bmc: &Bmc, found: &[Finding], results: &[site::ActionResult]) -> site::BmcAnswers {
     let one = |id: FindingId| found.iter().find(|finding| finding.is(id));
-    let error = one(FindingId::BMC_FAULT).map(|error| (reasons_for_missing(&value_text(&error.value)), error.at));
+    let error = one(FindingId::BMC_FAULT)
+        .map(|error| (BmcQuery::reasons_for_missing(&value_text(&error.value), found), error.at));
     let error = error.filter(|(error, _)| !error.is_empty());
     // BIOS differences from before an action that changes them are stale.
     let is_current = one(rules::Bmc::bios_setup.into()).or(one(rules::Dpu::bios_setup.into())).is_some();
@@ -65,11 +66,6 @@ fn answers(machine: &str, bmc: &Bmc, found: &[Finding], results: &[site::ActionR
         fault_since: error.as_ref().map(|(_, at)| at.to_string()).unwrap_or_default(),
         fault: error.map(|(error, _)| error).unwrap_or_default(),
     }
-}
-
-/// Reasons for missing answers, without differing BIOS settings, which have a list of their own.
-fn reasons_for_missing(errors: &str) -> String {
-    errors.split("; ").filter(|error| !error.starts_with("BIOS setting ")).collect::<Vec<_>>().join("; ")
 }
 
 /// A finding from a BMC, or about a job or task there.

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use bmc::{Access as Bmc, BmcClient, BmcError, BmcSettings, Difference, System, Task, TaskState};
+use bmc::{Access as Bmc, BmcClient, BmcError, BmcSettings, System, Task, TaskState};
 use fleet::{
     Finding, FindingId, HostRecord, TypedFinding,
     hardware::{FirmwareTarget, Standing},
@@ -10,18 +10,15 @@ use fleet::{
 use proto::MachineId;
 use rules::FactId;
 use serde::{Serialize, de::DeserializeOwned};
-use serde_json::{Value, json};
+use serde_json::Value;
 
-use super::{question::Question, words};
+use super::{bios_differences, question::Question, words};
 use crate::firmware::FirmwareUpdates;
 
 /// Long enough for a slow BMC, short enough that a dead one does not delay the host's decision much.
 const READ_LIMIT: Duration = Duration::from_secs(15);
 /// The same for settings, which take up to fourteen requests.
 const SETTINGS_LIMIT: Duration = Duration::from_secs(60);
-
-/// Limit for differing BIOS settings that are named.
-const MAX_DIFFERENCES: usize = 3;
 
 /// Jobs that actions started, each with the fact that shows its state.
 const JOBS: [(FactId, FactId); 4] = [
@@ -167,7 +164,7 @@ impl BmcReader<'_> {
         let still_holds =
             |refusal: &&str| settings.differences.iter().flatten().any(|it| refusal.contains(&it.attribute));
         self.add(self.machine.text(rules::Bmc::bios_refusal).filter(still_holds).map(str::to_owned));
-        let wrong = differences(&settings);
+        let wrong = bios_differences::finding(settings.differences.as_deref());
         let unchanged = self.machine.value(FindingId::BIOS_DIFFERENCES_BEFORE).map(|before| *before == wrong.1);
         let mut answers = vec![
             (rules::Bmc::lockdown.into(), settings.lockdown.map(words::lockdown).into()),
@@ -191,7 +188,10 @@ impl BmcReader<'_> {
     async fn dpu_settings(&mut self) -> Answers {
         // DPUs boot from their own ports.
         let settings = self.settings(None).await;
-        vec![(rules::Dpu::bios_setup.into(), is_set_up(&settings).into()), differences(&settings)]
+        vec![
+            (rules::Dpu::bios_setup.into(), is_set_up(&settings).into()),
+            bios_differences::finding(settings.differences.as_deref()),
+        ]
     }
 
     async fn settings(&mut self, boot_mac: Option<&str>) -> BmcSettings {
@@ -200,8 +200,7 @@ impl BmcReader<'_> {
             self.shut_out = Some(error.clone());
         }
         self.add(settings.faults.iter().map(ToString::to_string));
-        let differences = settings.differences.iter().flatten().take(MAX_DIFFERENCES).map(ToString::to_string);
-        self.add(differences.map(|difference| format!("BIOS setting {difference}")));
+        self.add(bios_differences::sentences(settings.differences.as_deref().unwrap_or_default()));
         settings
     }
 
@@ -333,13 +332,6 @@ impl BmcReader<'_> {
 
 fn last_reset(system: &System) -> (FindingId, Value) {
     (FindingId::LAST_RESET, system.last_reset.map(|at| at.to_string()).into())
-}
-
-fn differences(settings: &BmcSettings) -> (FindingId, Value) {
-    let one =
-        |found: &Difference| json!({ "attribute": found.attribute, "is": found.is, "should_be": found.should_be });
-    let all = settings.differences.as_ref().map(|all| all.iter().map(one).collect::<Vec<_>>());
-    (FindingId::BIOS_DIFFERENCES, all.into())
 }
 
 fn is_set_up(settings: &BmcSettings) -> Option<&'static str> {

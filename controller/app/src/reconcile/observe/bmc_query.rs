@@ -13,6 +13,7 @@ use types::Timestamp;
 
 use super::{
     answers::{BmcReader, KnownMachine},
+    bios_differences,
     question::Question,
 };
 use crate::{
@@ -48,6 +49,13 @@ impl BmcQuery {
     /// Whether BMCs supply a fact.
     pub fn is_told_by_bmcs(fact: &str) -> bool {
         Question::for_fact(fact).is_some()
+    }
+
+    /// Returns why answers of a BMC are missing, from the text of its `faults`. That text also names BIOS settings with
+    /// wrong values, which are answers, and are among the machine's `findings`.
+    #[must_use]
+    pub fn reasons_for_missing(faults: &str, findings: &[Finding]) -> String {
+        bios_differences::without_sentences(faults, findings)
     }
 
     /// What each BMC reports now, by machine, with the reasons for what is missing.

@@ -4,6 +4,7 @@
 //! findings of their machine, and the host is decided again with them. A BMC that does not answer is a finding, too.
 
 mod answers;
+mod bios_differences;
 mod bmc_query;
 mod dpu_firmware;
 mod firmware;
