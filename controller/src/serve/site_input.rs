@@ -6,7 +6,7 @@ use app::{SiteFile, SiteFileError};
 use fleet::network::SiteServers;
 use store::{Store, StoreError};
 
-/// The ambiguous values that the site had before they were refused; one a line.
+/// The ambiguous values that the site had before they were refused, as [`SiteFileError::to_note`] writes them.
 const TOLERATED: &str = "tolerated ambiguous values";
 
 /// A site file with its ambiguous values.
@@ -30,12 +30,12 @@ impl SiteInput {
     pub(super) async fn new_ambiguities(&self, store: &Store) -> Result<Option<SiteFileError>, StoreError> {
         let Some(all) = self.ambiguities.clone() else { return Ok(None) };
         let tolerated = store.read().await?.site_note(TOLERATED).await?;
-        Ok(tolerated.and_then(|known| all.filtered(|message| known.lines().all(|line| line != message))))
+        Ok(tolerated.and_then(|known| all.new_since(&known)))
     }
 
     /// Notes the ambiguous values that the site has started with.
     pub(super) async fn tolerate_ambiguities(&self, store: &Store) -> Result<(), StoreError> {
-        let all = self.ambiguities.iter().flat_map(SiteFileError::messages).collect::<Vec<_>>().join("\n");
+        let all = self.ambiguities.as_ref().map(SiteFileError::to_note).unwrap_or_default();
         let tolerated = store.read().await?.site_note(TOLERATED).await?;
         if tolerated.as_ref() == Some(&all) {
             return Ok(());

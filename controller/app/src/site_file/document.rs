@@ -2,7 +2,10 @@
 
 use std::{fmt, path::Path};
 
-use super::section::{Faults, Section};
+use super::{
+    fault::{Doubt, Fault},
+    section::{Faults, Section},
+};
 
 /// Maximum size of a file in bytes.
 const MAX_BYTES: u64 = 64 << 20;
@@ -11,16 +14,16 @@ const MAX_BYTES: u64 = 64 << 20;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SiteFileError {
     file: String,
-    /// Line (0 if there is none) and error, sorted by line.
-    faults: Vec<(usize, String)>,
+    /// The faults are sorted by line.
+    faults: Vec<Fault>,
 }
 
 impl SiteFileError {
     fn one(file: &str, line: usize, fault: String) -> Self {
-        Self { file: file.to_owned(), faults: vec![(line, fault)] }
+        Self { file: file.to_owned(), faults: vec![Fault::of_file(line, fault)] }
     }
 
-    fn of(file: &str, mut faults: Vec<(usize, String)>) -> Option<Self> {
+    fn of(file: &str, mut faults: Vec<Fault>) -> Option<Self> {
         faults.sort();
         faults.dedup();
         (!faults.is_empty()).then(|| Self { file: file.to_owned(), faults })
@@ -28,12 +31,39 @@ impl SiteFileError {
 
     /// Field and cause of each error, without file and line.
     pub fn messages(&self) -> impl Iterator<Item = &str> {
-        self.faults.iter().map(|(_, message)| message.as_str())
+        self.faults.iter().map(|fault| fault.message.as_str())
     }
 
     /// The errors whose messages pass a test, if there are any.
-    pub fn filtered(mut self, keep: impl Fn(&str) -> bool) -> Option<Self> {
-        self.faults.retain(|(_, message)| keep(message));
+    #[deprecated(note = "messages can be reworded: use `new_since` to find new ambiguous values")]
+    pub fn filtered(self, keep: impl Fn(&str) -> bool) -> Option<Self> {
+        self.only(|fault| keep(&fault.message))
+    }
+
+    /// Returns a text from which [`Self::new_since`] recognises these ambiguous values, also in a later release.
+    ///
+    /// Each value has a line with its key, and one with its message. Releases before 0.7.0 write and read only the latter.
+    #[must_use]
+    pub fn to_note(&self) -> String {
+        let mut lines: Vec<String> = self.messages().map(str::to_owned).collect();
+        lines.extend(self.faults.iter().filter_map(Fault::key));
+        lines.join("\n")
+    }
+
+    /// Returns the ambiguous values that a text of [`Self::to_note`] lacks, if there are any.
+    #[must_use]
+    pub fn new_since(self, note: &str) -> Option<Self> {
+        let is_noted = |text: &str| note.lines().any(|line| line == text);
+        self.only(|fault| !fault.key().is_some_and(|key| is_noted(&key)) && !is_noted(&fault.message))
+    }
+
+    /// Leaves out the ambiguous values below the top-level key `part`. Returns `None` if there are no others.
+    pub(super) fn outside_of(self, part: &str) -> Option<Self> {
+        self.only(|fault| !fault.is_value_in(part))
+    }
+
+    fn only(mut self, keep: impl Fn(&Fault) -> bool) -> Option<Self> {
+        self.faults.retain(keep);
         Self::of(&self.file, self.faults)
     }
 }
@@ -77,8 +107,11 @@ pub(super) fn read_document<T>(
         let Some(Ok(first)) = first_of_several(text).map(|first| read_joined(file, first, shape, &read)) else {
             return Err(error);
         };
-        let unused =
-            |(line, fault): (usize, String)| (line, format!("the documents after the first cannot be used: {fault}"));
+        let unused = |fault: Fault| Fault {
+            message: format!("the documents after the first cannot be used: {}", fault.message),
+            doubt: Some(Doubt::LaterDocument),
+            ..fault
+        };
         let own = first.ambiguities.into_iter().flat_map(|own| own.faults);
         let ambiguities = SiteFileError::of(file, own.chain(error.faults.into_iter().map(unused)).collect());
         Ok(Document { content: first.content, ambiguities })
@@ -131,7 +164,7 @@ fn is_table(text: &str) -> bool {
 
 impl fmt::Display for SiteFileError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        for (place, (line, fault)) in self.faults.iter().enumerate() {
+        for (place, Fault { line, message: fault, .. }) in self.faults.iter().enumerate() {
             if place > 0 {
                 writeln!(f)?;
             }

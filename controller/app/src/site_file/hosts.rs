@@ -9,6 +9,7 @@ use proto::{
 };
 
 use super::{
+    fault::Doubt,
     section::Section,
     written::{COMMAND, Written},
 };
@@ -92,7 +93,8 @@ fn password(section: &Section<'_>, sources: &PasswordSources<'_>) -> Option<Stri
         Ok("") => section.fault(key, format_args!("`{}` is empty", text.escape_default())),
         Ok(password) => {
             if password.contains(['\r', '\n']) {
-                section.ambiguous(key, format_args!("`{}` has more than one line", text.escape_default()));
+                let why = format!("`{}` has more than one line", text.escape_default());
+                section.ambiguous(key, Doubt::SeveralLines(text.clone()), why);
             }
             return Some(password.to_owned());
         }

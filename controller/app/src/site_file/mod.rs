@@ -3,6 +3,7 @@
 
 mod bmc_url;
 mod document;
+mod fault;
 mod firmware;
 pub(crate) mod firmware_reload;
 mod group;
@@ -106,7 +107,7 @@ impl SiteFile {
     /// All errors, or the ambiguous values of hosts.
     pub fn read_hosts(path: &Path) -> Result<Vec<HostSpec>, SiteFileError> {
         let (file, ambiguities) = Self::read_with_ambiguities(path)?;
-        ambiguities.and_then(|all| all.filtered(|message| !message.starts_with("network."))).map_or(Ok(file.hosts), Err)
+        ambiguities.and_then(|all| all.outside_of("network")).map_or(Ok(file.hosts), Err)
     }
 
     /// Gives the rules what the file says of hosts' hardware, boots and tests.

@@ -5,13 +5,12 @@ use std::{cell::RefCell, collections::HashMap, fmt::Display, str::FromStr};
 use types::{Address, Prefix, Truth, typographic_hint};
 use yaml::{Entry, Node};
 
-/// Messages with their lines.
-type Found = Vec<(usize, String)>;
+use super::fault::{Doubt, Fault};
 
 /// Errors and ambiguous values of a file.
 pub(super) struct Faults {
-    errors: RefCell<Found>,
-    ambiguities: RefCell<Found>,
+    errors: RefCell<Vec<Fault>>,
+    ambiguities: RefCell<Vec<Fault>>,
     /// The file's content, in which the lines of fields are looked up.
     pub(super) document: Node,
     /// By line, what stands before a comment that may be the rest of a password, as in `password: ab #cd`.
@@ -28,13 +27,13 @@ impl Faults {
         Self { errors: RefCell::default(), ambiguities: RefCell::default(), document, before_comments }
     }
 
-    fn add(&self, line: usize, fault: String) {
-        self.errors.borrow_mut().push((line, fault));
+    fn add(&self, fault: Fault) {
+        self.errors.borrow_mut().push(fault);
     }
 
     /// Adds an error at the line of a field, or of the nearest parent.
-    pub(super) fn add_at_field(&self, field: &str, fault: String) {
-        self.add(self.line_of(field), fault);
+    pub(super) fn add_at_field(&self, field: &str, message: String) {
+        self.add(Fault { line: self.line_of(field), message, field: field.to_owned(), doubt: None });
     }
 
     /// Line of a field, or of the nearest parent.
@@ -43,7 +42,7 @@ impl Faults {
     }
 
     /// The errors and the ambiguous values.
-    pub(super) fn take(self) -> (Found, Found) {
+    pub(super) fn take(self) -> (Vec<Fault>, Vec<Fault>) {
         (self.errors.into_inner(), self.ambiguities.into_inner())
     }
 }
@@ -71,15 +70,16 @@ impl<'a> Section<'a> {
     }
 
     /// Records a value that can be read, but may not mean what its author thinks.
-    pub(super) fn ambiguous(&self, key: &str, doubt: impl Display) {
+    pub(super) fn ambiguous(&self, key: &str, doubt: Doubt, why: impl Display) {
         let field = self.field(key);
-        self.faults.ambiguities.borrow_mut().push((self.faults.line_of(&field), format!("{field}: {doubt}")));
+        let fault = Fault::of_field(self.faults.line_of(&field), field, why);
+        self.faults.ambiguities.borrow_mut().push(Fault { doubt: Some(doubt), ..fault });
     }
 
     /// Records a key that is there without a value as ambiguous. It is for keys whose absence means "any".
     pub(super) fn not_empty(&self, key: &str, advice: &str) {
         if self.written(key).is_some() && (!self.has(key) || self.is_empty_text(key)) {
-            self.ambiguous(key, format_args!("is empty: {advice}"));
+            self.ambiguous(key, Doubt::Empty, format_args!("is empty: {advice}"));
         }
     }
 
@@ -102,12 +102,13 @@ impl<'a> Section<'a> {
                 // In `{ports: 80,443}` the second port is a key.
                 self.fault(list.key.text(), "a comma ends the value here: put the list in quotes, as in '80,443'");
             } else {
-                self.faults.add(entry.line, self.unknown_key(name, known));
+                self.faults.add(self.unknown_key(entry, known));
             }
         }
     }
 
-    fn unknown_key(&self, written: &str, known: &[&str]) -> String {
+    fn unknown_key(&self, entry: &Entry, known: &[&str]) -> Fault {
+        let written = entry.key.text();
         // In `password:x` and `password=x` the value is a part of the key.
         let name = written.split([':', '=', ' ', '\u{a0}']).next().unwrap_or_default();
         let hint = match typographic_hint(written) {
@@ -115,7 +116,7 @@ impl<'a> Section<'a> {
             None if known.contains(&name) => format!(": write `{name}: ` with a colon and a space before the value"),
             None => types::did_you_mean(name, known),
         };
-        format!("{}: unknown key{hint}", self.field(&name.escape_default().to_string()))
+        Fault::of_field(entry.line, self.field(&name.escape_default().to_string()), format_args!("unknown key{hint}"))
     }
 
     /// Its keys, for a mapping of names.
@@ -204,16 +205,16 @@ impl<'a> Section<'a> {
     /// A password, exactly as it is written. It never appears in errors.
     pub(super) fn secret(&self, key: &str) -> Option<String> {
         if !self.has(key) && self.written(key).and_then(Node::as_scalar).is_some_and(yaml::Scalar::is_plain) {
-            self.ambiguous(key, "is empty: put it in single quotes, without which `#` begins a comment");
+            self.ambiguous(key, Doubt::Empty, "is empty: put it in single quotes, without which `#` begins a comment");
         }
         let scalar = self.single(key)?;
         let before_comment = self.written(key).and_then(|node| self.faults.before_comments.get(&node.line()));
         if scalar.is_plain() && before_comment.is_some_and(|before| before.ends_with(scalar.verbatim())) {
-            self.ambiguous(key, "ends where `#` begins a comment: put it in single quotes");
+            self.ambiguous(key, Doubt::CutAtComment, "ends where `#` begins a comment: put it in single quotes");
         } else if scalar.text() != scalar.verbatim() {
-            let doubt = "has curly quotes or a no-break space around it: remove them, or, if they are a part of it, \
-                         put it in straight quotes";
-            self.ambiguous(key, doubt);
+            let why = "has curly quotes or a no-break space around it: remove them, or, if they are a part of it, \
+                       put it in straight quotes";
+            self.ambiguous(key, Doubt::Typography, why);
         }
         Some(scalar.verbatim().to_owned())
     }

@@ -4,7 +4,7 @@ use fleet::{SecurityRule, network::parse_rules};
 use proto::site;
 use types::Prefix;
 
-use super::section::Section;
+use super::{fault::Doubt, section::Section};
 
 /// Rules that one entry can stand for.
 const MAX_PAIRS: usize = 200;
@@ -92,7 +92,7 @@ fn prefixes(section: &Section<'_>, key: &str) -> Vec<String> {
     let prefix = |text: String| {
         let Ok(net) = Prefix::with_host_bits(&text) else { return text };
         if let Err(error) = text.parse::<Prefix>() {
-            section.ambiguous(key, error.about(&text));
+            section.ambiguous(key, Doubt::HostBits(text.clone()), error.about(&text));
         }
         net.trunc().to_string()
     };

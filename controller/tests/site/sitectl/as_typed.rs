@@ -95,7 +95,7 @@ async fn a_refused_site_file_names_its_cause_and_adds_nothing() {
         ("site-password-comma.yaml", ":4: hosts[0].bmc.password: is followed by an unknown key: if it has a comma"),
     ] {
         let (code, text) = super::error(&site.run(&format!("host add --file {}", file(name).display())).await);
-        assert!(code == Some(2) && text.contains(&format!("{name}{cause}")), "{text}");
+        assert!(code == 2 && text.contains(&format!("{name}{cause}")), "{text}");
         assert!(["Ab3", "x9", "kLm"].iter().all(|part| !text.contains(part)), "{text}");
     }
     for url in ["https://127.1.5:9", "https://127.0.0.0010:9", "https://0x7f.0.0.9:9"] {
@@ -103,7 +103,7 @@ async fn a_refused_site_file_names_its_cause_and_adds_nothing() {
         site.expect(&[(&add, 1, "bmc.url: is not an IPv4 address of four decimal numbers")]).await;
     }
     assert_eq!(site.json("host list").await["hosts"].as_array().unwrap().len(), 2);
-    site.daemon.stop().await;
+    site.controller.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -116,7 +116,7 @@ async fn a_dry_run_shows_the_hosts_of_a_sheet_or_a_site_file_and_adds_none() {
     for (name, cause) in [("delivery.csv", "is a table (CSV), but YAML"), ("delivery.xlsx", "it is a spreadsheet")] {
         assert!(SiteFile::read(file(name)).unwrap_err().to_string().contains(cause), "{name} is no site file");
     }
-    site.daemon.stop().await;
+    site.controller.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -140,7 +140,7 @@ async fn names_and_times_are_taken_as_typed() {
     let begun = SystemTime::try_from(end).unwrap() - Duration::from_secs(90 * 60);
     // The time may be cut to whole seconds.
     assert!((before - Duration::from_secs(1)..=SystemTime::now()).contains(&begun), "{report}");
-    site.daemon.stop().await;
+    site.controller.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -170,7 +170,7 @@ async fn a_group_opens_what_its_author_meant_or_is_refused() {
     ])
     .await;
     assert_eq!(site.json("security-group list").await, before);
-    site.daemon.stop().await;
+    site.controller.stop().await;
 }
 
 fn controller(dir: &Path, arguments: &[&str]) -> (Option<i32>, String) {
@@ -241,8 +241,8 @@ async fn rule_files_and_their_tests_are_read_as_typed() {
             fs::copy(file(test), dir.path().join("tests/rests.yaml")).unwrap();
         }
         let output = sitectl("http://127.0.0.1:1", &format!("rules {command} {}", dir.path().display())).await;
-        let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
-        assert!(output.status.code() == Some(code) && text.contains(words), "{rules}: {text}");
+        let text = output.text();
+        assert!(output.code == code && text.contains(words), "{rules}: {text}");
     }
 }
 
@@ -252,6 +252,31 @@ fn facts_of_rule_tests_take_the_spellings_of_truth_values() {
     let (_, snapshot) = rules::test_snapshots([("a.yaml", test)]).unwrap().remove(0);
     let snapshot = serde_json::to_value(snapshot).unwrap();
     assert_eq!((&snapshot["instance"]["present"], &snapshot["host"]["rack"]), (&true.into(), &"no".into()));
+}
+
+#[test]
+fn a_tolerated_value_is_recognised_whatever_its_message_was() {
+    let dir = testbed::test_dir();
+    let path = dir.path().join("site.yaml");
+    let ambiguities = |source: &str| {
+        let rule = format!(
+            "  policy_overrides:\n  - {{direction: egress, action: deny, protocol: tcp, source: {source}}}\n  domain:"
+        );
+        fs::write(&path, site_text(1).replace("  domain:", &rule)).unwrap();
+        assert_eq!(SiteFile::read_hosts(&path).unwrap().len(), 1, "the network is not added with the hosts");
+        SiteFile::read_with_ambiguities(&path).unwrap().1.unwrap()
+    };
+    let tolerated = ambiguities("192.0.2.1/24");
+    let key = "host_bits(192.0.2.1/24) network.policy_overrides[0].source";
+    assert_eq!(tolerated.to_note().lines().last(), Some(key));
+    let reworded = format!("the source was called odd\n{key}");
+    let of_earlier_release = tolerated.messages().collect::<Vec<_>>().join("\n");
+    for note in [reworded, of_earlier_release] {
+        assert_eq!(tolerated.clone().new_since(&note), None, "{note}");
+        for other in ["192.0.2.2/24", ""] {
+            assert!(ambiguities(other).new_since(&note).is_some(), "{other}: {note}");
+        }
+    }
 }
 
 #[test]
