@@ -4,7 +4,7 @@ use fleet::{DatabaseTrust, Dpu};
 use proto::{MachineId, site};
 use types::Timestamp;
 
-use super::{fencing::unfence, holdings::differs_only_by_rollouts, survey::SILENT};
+use super::{fencing::unfence, holdings::differs_only_by_rollouts};
 use crate::{
     interlocks::lost_hand_over,
     inventory::give_missing_addresses,
@@ -47,7 +47,7 @@ impl Operations {
         let mut survey = self.survey_restore(&site, self.store.reports_are_fresh_after().unwrap_or(since)).await;
         survey.openings.sort();
         survey.cuts.sort();
-        let mut unconfirmed = survey.unconfirmed;
+        let mut unconfirmed = survey.take_unconfirmed();
         let all = unconfirmed.len();
         let resumed = !request.dry_run && (all == 0 || request.force);
         if resumed {
@@ -66,8 +66,6 @@ impl Operations {
                 give_missing_addresses(&self.store, network, Timestamp::now()).await?;
             }
         }
-        // The silent ones last: at first, these are all.
-        unconfirmed.sort_by(|one, other| (one.why == SILENT, &one.dpu).cmp(&(other.why == SILENT, &other.dpu)));
         unconfirmed.truncate(MAX_LISTED_DPUS);
         Ok(site::ResumeSiteResponse {
             restored_at: since.to_string(),

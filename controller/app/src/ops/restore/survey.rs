@@ -15,7 +15,27 @@ use crate::{
     ops::context::Operations,
 };
 
-pub(super) const SILENT: &str = "has not reported since the restore";
+/// Says why a DPU has not confirmed a restored database.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Unconfirmed {
+    NotInBackup,
+    OtherInstance,
+    NewerVersion,
+    Behind,
+    Silent,
+}
+
+impl Unconfirmed {
+    fn in_words(self) -> &'static str {
+        match self {
+            Self::NotInBackup => "is not in the backup: add its host",
+            Self::OtherInstance => "serves an instance that is not in the backup",
+            Self::NewerVersion => "runs a newer version than the backup has",
+            Self::Behind => "does not run the site's configuration yet",
+            Self::Silent => "has not reported since the restore",
+        }
+    }
+}
 
 /// What the DPUs have said about a restored database.
 #[derive(Default)]
@@ -24,7 +44,7 @@ pub(super) struct Survey {
     pub(super) confirmed_dpus: u32,
     /// These fenced DPUs differ only by rollouts.
     pub(super) rollout_dpus: Vec<Dpu>,
-    pub(super) unconfirmed: Vec<UnconfirmedDpu>,
+    unconfirmed: Vec<(Unconfirmed, UnconfirmedDpu)>,
     pub(super) unconfirmed_ids: Vec<MachineId>,
     /// The primary DPUs of these hosts have not reported.
     pub(super) silent_hosts: Vec<MachineId>,
@@ -36,8 +56,15 @@ pub(super) struct Survey {
 }
 
 impl Survey {
-    fn add_unconfirmed(&mut self, id: &MachineId, name: &str, host: &str, why: &str) {
-        self.unconfirmed.push(UnconfirmedDpu { dpu: name.to_owned(), host: host.to_owned(), why: why.to_owned() });
+    /// Takes the unconfirmed DPUs out, sorted by name. The silent ones come last, because at first all DPUs are silent.
+    pub(super) fn take_unconfirmed(&mut self) -> Vec<UnconfirmedDpu> {
+        self.unconfirmed.sort_by_cached_key(|(why, listed)| (*why == Unconfirmed::Silent, listed.dpu.clone()));
+        self.unconfirmed.drain(..).map(|(_, listed)| listed).collect()
+    }
+
+    fn add_unconfirmed(&mut self, id: &MachineId, name: &str, host: &str, why: Unconfirmed) {
+        let listed = UnconfirmedDpu { dpu: name.to_owned(), host: host.to_owned(), why: why.in_words().to_owned() };
+        self.unconfirmed.push((why, listed));
         self.unconfirmed_ids.push(id.clone());
     }
 }
@@ -54,7 +81,7 @@ impl Operations {
         }
         for dpu in self.store.unknown_dpus() {
             if site.host_of_dpu(&dpu).is_none() {
-                survey.add_unconfirmed(&dpu, dpu.as_str(), "", "is not in the backup: add its host");
+                survey.add_unconfirmed(&dpu, dpu.as_str(), "", Unconfirmed::NotInBackup);
                 if self.reported_tenant(&dpu).is_none() {
                     survey.cuts.push(format!("`resume --force` isolates the host of {dpu}, unless it has a tenant"));
                 }
@@ -178,17 +205,16 @@ impl Operations {
 }
 
 /// Why a DPU may use addresses, or serve a tenant, that the site does not know of.
-fn why_unconfirmed(record: &HostRecord, dpu: &Dpu, fresh_after: Timestamp) -> Option<&'static str> {
+fn why_unconfirmed(record: &HostRecord, dpu: &Dpu, fresh_after: Timestamp) -> Option<Unconfirmed> {
     let seen = record.observations.get(&dpu.id).filter(|seen| seen.observed_at > fresh_after);
     let instance = record.instance.as_ref();
     let other_instance = seen.and_then(|seen| seen.instance).is_some_and(|id| instance.is_none_or(|own| own.id != id));
     match (record.numbers_of(&dpu.id).held, seen) {
-        (Some(_), _) if other_instance => Some("serves an instance that is not in the backup"),
-        (Some(_), _) => Some("runs a newer version than the backup has"),
-        (None, None) => Some(SILENT),
+        (Some(_), _) if other_instance => Some(Unconfirmed::OtherInstance),
+        (Some(_), _) => Some(Unconfirmed::NewerVersion),
+        (None, None) => Some(Unconfirmed::Silent),
         // It was added during the pause, and can be configured only after it.
         (None, Some(_)) if record.numbers_of(&dpu.id).loopback.is_none() => None,
-        (None, Some(_)) => (unconverged(record, dpu).is_some() || other_instance)
-            .then_some("does not run the site's configuration yet"),
+        (None, Some(_)) => (unconverged(record, dpu).is_some() || other_instance).then_some(Unconfirmed::Behind),
     }
 }
