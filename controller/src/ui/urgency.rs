@@ -27,13 +27,14 @@ impl Urgency {
 
     /// Of a host that needs attention. `tenant_state` is what its tenant sees, if it has one.
     pub(super) fn of(host: &HostSummary, record: &HostRecord, rules: &RuleSet, tenant_state: Option<&str>) -> Self {
-        match tenant_state {
+        let waits = |state: &str| match state {
             // Nobody waits for an instance that they have released or stopped.
-            Some(state)
-                if !state.starts_with("terminat") && (!["ready", "stopped"].contains(&state) || host.quarantined) =>
-            {
-                Self::TenantWaits
-            }
+            "terminating" | "terminated" => false,
+            "ready" | "stopped" => host.quarantined,
+            _ => true,
+        };
+        match tenant_state {
+            Some(state) if waits(state) => Self::TenantWaits,
             _ if is_planned(host, record, rules) => Self::Planned,
             _ => Self::Unplanned,
         }

@@ -41,7 +41,8 @@ impl View for Rollout {
         };
         let target = self.target.as_ref().filter(|target| Some(*target) != self.active.as_ref());
         let configs = self.active.iter().map(|one| ("active", one)).chain(target.map(|one| ("target", one)));
-        let tone = if self.state.starts_with("roll") || self.overdue_dpus > 0 { "bad" } else { "good" };
+        let is_back = matches!(self.state.as_str(), "rolling_back" | "rolled_back");
+        let tone = if is_back || self.overdue_dpus > 0 { "bad" } else { "good" };
         let on_target = dpus_on_target(self);
         let (is_running, is_paused) = (self.state == "running", self.state == "paused");
         let list = |title: &str, lines: &[String]| {
