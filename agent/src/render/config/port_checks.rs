@@ -14,6 +14,23 @@ use super::{
     scope::{Network, Virtualization},
 };
 
+/// Says whose address a BGP neighbour has.
+#[derive(Clone, Copy, PartialEq)]
+enum Neighbour<'a> {
+    RouteServer,
+    /// The host on the port with this field.
+    Port(&'a str),
+}
+
+impl fmt::Display for Neighbour<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::RouteServer => "a route server",
+            Self::Port(field) => field,
+        })
+    }
+}
+
 impl Port {
     fn fault(&self, field: &str, what: impl fmt::Display) -> ConfigError {
         fault(format_args!("{}.{field}", self.field), what)
@@ -132,9 +149,9 @@ impl NetworkConfig {
 
     /// An address has to belong to one BGP neighbour in its VRF.
     fn check_peers(&self) -> Result<(), ConfigError> {
-        let mut known: BTreeMap<(Option<u32>, IpAddr), &str> = BTreeMap::new();
+        let mut known: BTreeMap<(Option<u32>, IpAddr), Neighbour<'_>> = BTreeMap::new();
         let servers = self.underlay.route_servers.iter().filter(|_| !self.is_fnn());
-        known.extend(servers.map(|server| ((None, *server), "a route server")));
+        known.extend(servers.map(|server| ((None, *server), Neighbour::RouteServer)));
         if !self.is_fnn() && self.network.is_admin() {
             return Ok(());
         }
@@ -144,18 +161,18 @@ impl NetworkConfig {
                 let field = if address.is_ipv4() { "ip" } else { "ipv6_interface_config.ip" };
                 match known.entry((vrf, address)) {
                     // In ETV all hosts are neighbours with the same settings.
-                    Entry::Occupied(other) if self.is_fnn() || *other.get() == "a route server" => {
+                    Entry::Occupied(other) if self.is_fnn() || *other.get() == Neighbour::RouteServer => {
                         return Err(port.fault(field, format_args!("is {address}, which {} has too", other.get())));
                     }
                     Entry::Occupied(_) => {}
                     Entry::Vacant(free) => {
-                        free.insert(&port.field);
+                        free.insert(Neighbour::Port(&port.field));
                     }
                 }
             }
             if let Some(gateway) = self.intercept.gateway()
                 && let Some(other) = known.get(&(vrf, gateway))
-                && (self.is_fnn() || *other == "a route server")
+                && (self.is_fnn() || *other == Neighbour::RouteServer)
             {
                 let field = "traffic_intercept_config.bridging.internal_bridge_routing_prefix";
                 return Err(fault(field, format_args!("has {gateway} as its third host, which {other} has too")));
