@@ -132,7 +132,9 @@ impl Tx {
     ) -> Result<()> {
         for mut order in self.open_work_of(host).await? {
             if !order.stay.continues(version, dpus) {
-                if let Some(lease) = order.holder(now).filter(|_| order.line.name.starts_with(rules::SITE_ORDERS)) {
+                if order.line.name.starts_with(rules::SITE_ORDERS)
+                    && let Some(lease) = order.holder(now)
+                {
                     self.put_finding(host, &Finding::new(FindingId::WITHDRAWN_LEASE, lease.until.micros(), now))
                         .await?;
                 }
