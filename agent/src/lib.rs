@@ -4,7 +4,7 @@
 //! files and the network are used at the edges. A marker, written only after a confirmed apply, records what the DPU
 //! runs.
 //!
-//! A module calls only modules below it, which a test checks:
+//! A module calls only modules below it, which `tests/tests/layers` checks:
 //!
 //! ```text
 //! cli                                     the commands of `dpu-agent`
@@ -51,33 +51,3 @@ pub use config::{ConfigFault, LogFormat, Settings};
 pub use health::{PREVENT_ALLOCATIONS, PREVENT_HOST_STATE_CHANGES, Probe};
 pub use program::{Program, ProgramStatus};
 pub use state::{LastResponse, MAX_FILE_BYTES, Runs, StateDirLock, StatusFile};
-
-#[cfg(test)]
-mod tests {
-    /// From the lowest to the highest.
-    const ROOMS: [testbed::Room<'static>; 18] = [
-        ("simulated", &[]),
-        ("parse", &[]),
-        ("lint", &[]),
-        ("render", &[]),
-        ("state", &["MAX_FILE_BYTES"]),
-        ("config", &["Settings"]),
-        ("https", &[]),
-        ("hbn", &[]),
-        ("health", &[]),
-        ("controller", &[]),
-        ("desired", &[]),
-        ("metadata", &[]),
-        ("apply", &[]),
-        ("card", &[]),
-        ("program", &["Program"]),
-        ("agent", &[]),
-        ("fabric", &[]),
-        ("cli", &[]),
-    ];
-
-    #[test]
-    fn a_room_imports_only_rooms_below_it() {
-        testbed::check_rooms(env!("CARGO_MANIFEST_DIR"), &ROOMS);
-    }
-}

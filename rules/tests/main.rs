@@ -17,7 +17,6 @@ mod health_reports;
 mod hostile;
 mod language;
 mod lasting_counters;
-mod layers;
 mod manual_examples;
 mod no_effect;
 mod pack;

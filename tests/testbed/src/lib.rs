@@ -4,8 +4,8 @@
 //! BMC in the test's own process, [`VendorBmc`] that of a certain vendor, [`serve_bmcs`] runs a rack of hosts and their
 //! BMCs. [`Site`] starts the real controller and agents with them. [`real`] has real routers, DHCP servers, a database
 //! and a BMC. [`Process`] runs a program, [`until`] waits, and [`host_id`] and similar functions name the machines.
-//! [`check_rooms`] checks the order of imports in a crate. [`check_no_password_in`] searches files for passwords, and a
-//! [`TestDir`] its own. [`reference_fixture`] reads test data of other projects.
+//! [`check_no_password_in`] searches files for passwords, and a [`TestDir`] its own. [`reference_fixture`] reads test
+//! data of other projects.
 
 mod access_lists;
 mod changes;
@@ -19,7 +19,6 @@ mod ports;
 mod process;
 pub mod real;
 mod reports;
-mod rooms;
 mod site;
 mod tls_front;
 mod traces;
@@ -40,7 +39,6 @@ pub use passwords::{check_no_password, check_no_password_in, marked_password};
 pub use ports::reserved_address;
 pub use process::Process;
 pub use reports::{acknowledgement, healthy};
-pub use rooms::{Room, check_floors, check_rooms};
 pub use simulator::{
     BMC_PASSWORD, BMC_USER, BmcFaults, BmcView, DpuCard, Mutation, Power, RecordedBmc, SimBmc, SimHostConfig,
     SystemConfig, UEFI_PASSWORD, VendorBmc, VendorFaults, dpu_name, host_name, inventory_report, mutated_bytes,

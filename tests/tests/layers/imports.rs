@@ -87,6 +87,36 @@ impl Crate {
     }
 }
 
+/// Returns all paths in a file as they are written, including those of its tests.
+pub(crate) fn written_paths(code: &str) -> Vec<Segments> {
+    let code: TokenStream = code.parse().unwrap();
+    let mut paths = Vec::new();
+    collect_paths(code.clone(), false, &mut paths);
+    collect_uses(code, &mut paths);
+    paths
+}
+
+/// Adds the paths of `use` items at any depth, and those in quotes, as attributes of serde have them.
+fn collect_uses(code: TokenStream, paths: &mut Vec<Segments>) {
+    let mut tokens = code.into_iter();
+    while let Some(token) = tokens.next() {
+        match token {
+            TokenTree::Ident(word) if word == "use" => {
+                let item = tokens.clone().take_while(|token| token.to_string() != ";");
+                // The keyword also begins bounds such as `use<'a>`, which are no trees.
+                if let Ok(tree) = syn::parse2::<UseTree>(item.collect()) {
+                    paths.extend(leaves(&tree, &[]).into_iter().map(|(_, path)| path));
+                }
+            }
+            TokenTree::Literal(text) => {
+                paths.push(text.to_string().trim_matches('"').split("::").map(str::to_owned).collect());
+            }
+            TokenTree::Group(group) => collect_uses(group.stream(), paths),
+            _ => {}
+        }
+    }
+}
+
 fn is_condition(attribute: &syn::Attribute) -> bool {
     attribute.path().is_ident("cfg")
 }

@@ -1,8 +1,10 @@
-//! The structure of the code: no circles of imports, and what each of the controller's crates must not know.
+//! The structure of the code: no circles of imports, the order of modules, and what each of the controller's crates must
+//! not know.
 
 #![allow(clippy::unwrap_used, clippy::panic, reason = "helpers of tests")]
 
 mod imports;
+mod module_order;
 mod state_names;
 mod unreached_tests;
 
