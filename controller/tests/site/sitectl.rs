@@ -10,70 +10,14 @@ mod requesting;
 mod searching;
 mod top;
 
-use std::{
-    fs,
-    process::{Command, Output},
-};
+use std::{fs, process::Command};
 
 use serde_json::Value;
 
-use crate::support::{
-    Daemon, SITE_FILE_PASSWORD, alert, change_pack, config_of, copy_pack, eventually, healthy, start,
-};
+use crate::support::{Desk, Ended, SITE_FILE_PASSWORD, alert, change_pack, copy_pack, eventually, healthy, sitectl};
 
-/// A controller with two hosts whose BMCs nobody answers for, and an operator at it.
-struct Desk {
-    url: String,
-    daemon: Daemon,
-    dir: testbed::TestDir,
-}
-
-impl Desk {
-    async fn start() -> Self {
-        let dir = testbed::test_dir();
-        let daemon = start(dir.path(), config_of(dir.path(), 2, "")).await;
-        Self { url: daemon.url(), daemon, dir }
-    }
-
-    async fn run(&self, line: &str) -> Output {
-        sitectl(&self.url, line).await
-    }
-
-    /// Runs each line, which has to end with its exit code and say its words.
-    async fn expect(&self, lines: &[(&str, i32, &str)]) {
-        for (line, code, words) in lines {
-            let output = self.run(line).await;
-            let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
-            assert!(output.status.code() == Some(*code) && text.contains(words), "{line}: {text}");
-        }
-    }
-
-    /// What a terminal of 80 columns shows of a command, at which `typed` is entered.
-    async fn on_terminal(&self, line: &str, typed: &str) -> String {
-        let mut command = Command::new("sh");
-        command.args(["-c", r#"echo "$TYPED" | script -qec "stty cols 80 rows 24; $LINE" /dev/null"#]);
-        command.env("LINE", format!("{} {line}", env!("CARGO_BIN_EXE_sitectl"))).env("TYPED", typed);
-        command.env("SITECTL_CONTROLLER", &self.url).env("TERM", "xterm").env_remove("NO_COLOR");
-        let output = tokio::task::spawn_blocking(move || command.output().unwrap()).await.unwrap();
-        String::from_utf8([output.stdout, output.stderr].concat()).unwrap()
-    }
-
-    /// Answer of a command that must work, as JSON.
-    async fn json(&self, line: &str) -> Value {
-        let output = self.run(&format!("{line} --output json")).await;
-        assert_eq!(output.status.code(), Some(0), "{line}: {}", String::from_utf8_lossy(&output.stderr));
-        serde_json::from_slice(&output.stdout).unwrap()
-    }
-}
-
-async fn sitectl(url: &str, line: &str) -> Output {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_sitectl"));
-    command.env("SITECTL_CONTROLLER", url).env("NO_COLOR", "1").args(line.split_whitespace());
-    tokio::task::spawn_blocking(move || command.output().unwrap()).await.unwrap()
-}
-
-fn error(output: &Output) -> (Option<i32>, String) {
-    (output.status.code(), String::from_utf8(output.stderr.clone()).unwrap())
+fn error(ended: &Ended) -> (i32, String) {
+    (ended.code, ended.stderr.clone())
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -94,14 +38,14 @@ async fn exit_codes_tell_failures_apart() {
         ("rules rollback 0000", 3, "no pack of the site has the hash 0000"),
     ] {
         let (found, text) = error(&site.run(line).await);
-        assert_eq!(found, Some(code), "{line}: {text}");
+        assert_eq!(found, code, "{line}: {text}");
         assert!(text.contains(words), "{line}: {text}");
     }
     let (code, text) = error(&sitectl("http://127.0.0.1:1", "host list").await);
-    assert!(code == Some(4) && text.contains("cannot reach the controller at http://127.0.0.1:1"), "{code:?}: {text}");
+    assert!(code == 4 && text.contains("cannot reach the controller at http://127.0.0.1:1"), "{code}: {text}");
     let (code, text) = error(&sitectl("https://127.0.0.1:1", "host list").await);
-    assert!(code == Some(2) && text.contains("needs --ca"), "{code:?}: {text}");
-    site.daemon.stop().await;
+    assert!(code == 2 && text.contains("needs --ca"), "{code}: {text}");
+    site.controller.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -115,7 +59,7 @@ async fn programs_get_the_same_answers_as_json() {
 
     // Nobody has reported for the DPUs, so only somebody who insists gets the host.
     let (code, text) = error(&site.run("instance create --host any --vpc blue").await);
-    assert!(code == Some(1) && text.contains("none of 2 Ready hosts can be allocated: 2 × HeartbeatTimeout"), "{text}");
+    assert!(code == 1 && text.contains("none of 2 Ready hosts can be allocated: 2 × HeartbeatTimeout"), "{text}");
     let line = "instance create --host host-2 --vpc blue --vf 1 --hostname web --name web --allow-unhealthy";
     let instance = site.json(line).await;
     assert_eq!(
@@ -132,7 +76,7 @@ async fn programs_get_the_same_answers_as_json() {
     assert_eq!(site.json("instance show host-2").await["id"], instance["id"]);
     assert_eq!(site.json("instance list").await[0]["name"], "web");
     let (code, text) = error(&site.run("instance show web --wait-for ready --timeout 1").await);
-    assert!(code == Some(1) && text.contains("is not ready after 1 s"), "{text}");
+    assert!(code == 1 && text.contains("is not ready after 1 s"), "{text}");
 
     site.json(
         "health insert host-1 --probe SkuValidation --target rack-7 --message burning --classification PreventAllocations",
@@ -163,19 +107,19 @@ async fn names_that_count_for_nothing_are_marked() {
     let alerts = vec![alert("BgpStats", "", &["PreventAllocations"]), alert("BgpStat", "", &["PreventAllocation"])];
     let mut status = healthy(&dpu);
     status.dpu_health.as_mut().unwrap().alerts = alerts;
-    site.daemon.forge().await.record_dpu_network_status(status).await.unwrap();
+    site.controller.forge().await.record_dpu_network_status(status).await.unwrap();
     for machine in ["host-1-dpu0", dpu.as_str()] {
         let lines = site.json(&format!("health list {machine}")).await;
         let marks: Vec<&Value> = lines.as_array().unwrap().iter().map(|line| &line["undeclared"]).collect();
         assert_eq!(marks, [&serde_json::json!([]), &serde_json::json!(["BgpStat", "PreventAllocation"])]);
-        let shown = String::from_utf8(site.run(&format!("health list {machine}")).await.stdout).unwrap();
+        let shown = site.run(&format!("health list {machine}")).await.stdout;
         assert!(
             shown.contains("BgpStat (not declared)") && shown.contains("PreventAllocation (not declared)"),
             "{shown}"
         );
         assert!(!shown.contains("BgpStats (not") && !shown.contains("PreventAllocations (not"), "{shown}");
     }
-    site.daemon.stop().await;
+    site.controller.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -191,9 +135,9 @@ async fn a_pack_is_tried_first_and_activated_by_consent() {
     assert_eq!(tried["changes"].as_array().unwrap().len(), 2, "{tried}");
     assert_eq!(tried["changes"][0]["after"], "wait: Nobody wants it");
     let (code, text) = error(&site.run(&format!("rules apply {dir}")).await);
-    assert!(code == Some(1) && text.contains("agree with --yes"), "{text}");
+    assert!(code == 1 && text.contains("agree with --yes"), "{text}");
     let (code, text) = error(&site.run(&format!("rules apply {dir} --yes")).await);
-    assert!(code == Some(1) && text.contains("insist with force"), "{text}");
+    assert!(code == 1 && text.contains("insist with force"), "{text}");
     let applied = site.json(&format!("rules apply {dir} --yes --force")).await;
     assert_eq!(applied["applied"], true);
     let packs = site.json("rules history").await;
@@ -204,10 +148,7 @@ async fn a_pack_is_tried_first_and_activated_by_consent() {
 
     fs::write(&ready, shipped.replace("instance.present", "instance.presnt")).unwrap();
     let (code, text) = error(&site.run(&format!("rules apply {dir} --yes")).await);
-    assert!(
-        code == Some(1) && text.contains("did you mean `present`?") && text.contains("h.instance.presnt"),
-        "{text}"
-    );
+    assert!(code == 1 && text.contains("did you mean `present`?") && text.contains("h.instance.presnt"), "{text}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -230,8 +171,7 @@ async fn no_text_of_others_reaches_a_terminal_raw() {
     };
     for line in ["host list", "host show host-1", "host explain host-1", "health list host-1", "dpu status"] {
         for format in ["table", "json"] {
-            let output = site.run(&format!("{line} --output {format}")).await;
-            let text = String::from_utf8(output.stdout).unwrap();
+            let text = site.run(&format!("{line} --output {format}")).await.stdout;
             assert!(!text.chars().any(acts), "{line} {format}: {text:?}");
             assert!(
                 !text.lines().any(|line| line.starts_with("host-9")),
@@ -242,9 +182,9 @@ async fn no_text_of_others_reaches_a_terminal_raw() {
             }
         }
     }
-    let shown = String::from_utf8(site.run("health list host-1").await.stdout).unwrap();
+    let shown = site.run("health list host-1").await.stdout;
     assert!(shown.contains("x\\u001b[2J") && shown.contains("\\u202ey"), "{shown}");
-    site.daemon.stop().await;
+    site.controller.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -321,7 +261,7 @@ async fn types_racks_segments_and_services_have_their_commands() {
     site.json(&format!("host add host-3 {machines} --state Ready --type gpu --rack r7")).await;
     let mut status = healthy(&dpu);
     status.dpu_agent_version = Some("v2026.04.1".into());
-    site.daemon.forge().await.record_dpu_network_status(status).await.unwrap();
+    site.controller.forge().await.record_dpu_network_status(status).await.unwrap();
     let pod = site.dir.path().join("pod.yaml");
     fs::write(&pod, "kind: Pod").unwrap();
     let vpc = "vpc create blue --tenant acme --prefix fd00::/64 --prefix 10.20.0.0/24 --virtualization fnn";
@@ -349,11 +289,9 @@ async fn types_racks_segments_and_services_have_their_commands() {
         ("extension-service delete dns", 0, "dns is deleted"),
         ("extension-service list", 0, "no extension services"),
     ] {
-        let output = site.run(line).await;
-        let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
-        assert!(output.status.code() == Some(code) && text.contains(words), "{line}: {text}");
+        site.expect(&[(line, code, words)]).await;
     }
-    site.daemon.stop().await;
+    site.controller.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -365,7 +303,7 @@ async fn a_person_does_the_work_of_a_service() {
         site.json("work list").await["orders"][0]["id"].as_str().unwrap()[..8].to_owned()
     };
     let first = next_order().await;
-    let shown = String::from_utf8(site.run(&format!("work show {first}")).await.stdout).unwrap();
+    let shown = site.run(&format!("work show {first}")).await.stdout;
     assert!(shown.contains("credentials.rotate_nic_lockdown") && shown.contains("nobody has taken it"), "{shown}");
     let failed = site.json(&format!("work fail {first} jammed")).await;
     assert_eq!((&failed["status"], &failed["reason"]), (&"failed".into(), &"jammed".into()));
@@ -374,6 +312,6 @@ async fn a_person_does_the_work_of_a_service() {
     assert_eq!(site.json(&done).await["status"], "done");
     eventually("the end of the rotation", async || site.json("host list").await["hosts"][0]["state"] == "Ready").await;
     let (code, text) = error(&site.run(&done).await);
-    assert!(code == Some(1) && text.contains("doubled report"), "{code:?}: {text}");
-    site.daemon.stop().await;
+    assert!(code == 1 && text.contains("doubled report"), "{code}: {text}");
+    site.controller.stop().await;
 }

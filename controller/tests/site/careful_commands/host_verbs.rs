@@ -3,27 +3,16 @@
 use proto::site::{UpdateHostRequest, site_client::SiteClient};
 use tonic::transport::Channel;
 
-use super::Desk;
-
-impl Desk {
-    /// Runs each line, which has to end with its exit code and say its words.
-    fn check_lines(&self, lines: &[(&str, i32, &str)]) {
-        for (line, code, words) in lines {
-            let ended = self.run(line);
-            let has_words = ended.stdout.contains(words) || ended.stderr.contains(words);
-            assert!(ended.code == *code && has_words, "{line}: {ended:?}");
-        }
-    }
-}
+use crate::support::Desk;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_update_keeps_what_it_does_not_name_and_touches_no_other_host() {
-    let desk = Desk::start(1).await;
+    let desk = Desk::with_tenants(1).await;
     let dir = testbed::test_dir();
     let sheet = dir.path().join("rack.csv");
     std::fs::write(&sheet, "Hostname,Serial,BMC Password\ngpu-1,SN1,first-word\ngpu-2,SN2,second-word\n").unwrap();
-    let before = desk.site.record(1).await;
-    desk.check_lines(&[
+    let before = desk.controller.record(1).await;
+    desk.expect(&[
         (&format!("host create --file {}", sheet.display()), 0, "2 added"),
         ("host update host-1 --rack r7 --serial SN9 --label pool=a", 0, "host-1 is updated"),
         ("host update host-1 --rack r8 --dry-run", 0, "would be updated"),
@@ -41,10 +30,11 @@ async fn an_update_keeps_what_it_does_not_name_and_touches_no_other_host() {
         ("host delete gpu-3 --dry-run", 0, "would no longer be expected"),
         ("host delete gpu-2", 0, "no longer expected: gpu-2"),
         ("host delete gpu-2", 3, "there is no host"),
-    ]);
-    let after = desk.site.record(1).await;
+    ])
+    .await;
+    let after = desk.controller.record(1).await;
     assert!(after.host.bmc.password == before.host.bmc.password && after.dpus == before.dpus);
-    let expected = desk.site.store.read().await.unwrap().expected_hosts().await.unwrap();
+    let expected = desk.controller.store.read().await.unwrap().expected_hosts().await.unwrap();
     assert_eq!(expected.len(), 1);
     let spec = &expected[0].spec;
     assert_eq!([&spec.name, &spec.rack, &spec.bmc.as_ref().unwrap().password], ["gpu-3", "r7", "first-word"]);
@@ -52,7 +42,7 @@ async fn an_update_keeps_what_it_does_not_name_and_touches_no_other_host() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn updates_at_the_same_time_keep_each_others_changes() {
-    let desk = Desk::start(1).await;
+    let desk = Desk::with_tenants(1).await;
     let client = SiteClient::new(Channel::from_shared(desk.url.clone()).unwrap().connect_lazy());
     let mut updates = tokio::task::JoinSet::new();
     for key in ["a", "b", "c", "d"] {
@@ -62,16 +52,16 @@ async fn updates_at_the_same_time_keep_each_others_changes() {
         updates.spawn(async move { client.update_host(request).await.unwrap() });
     }
     updates.join_all().await;
-    desk.check_lines(&[("host list -l a=set,b=set,c=set,d=set -o name", 0, "host-1")]);
+    desk.expect(&[("host list -l a=set,b=set,c=set,d=set -o name", 0, "host-1")]).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn harmful_verbs_name_the_site_and_keep_their_guards() {
-    let desk = Desk::start(2).await;
+    let desk = Desk::with_tenants(2).await;
     desk.rent(1, "acme", "web").await;
     let dir = testbed::test_dir();
     let plan = dir.path().join("plan.json").display().to_string();
-    desk.check_lines(&[
+    desk.expect(&[
         ("host delete host-1 --yes", 1, "has an instance of acme"),
         ("host reboot host-1", 1, "--force"),
         ("host power -l name=host-1 off", 1, "--force"),
@@ -82,24 +72,25 @@ async fn harmful_verbs_name_the_site_and_keep_their_guards() {
         (&format!("host delete --plan {plan} --force"), 2, "agree with --yes"),
         ("host reboot host-2 --no-wait", 0, "power_cycle requested"),
         ("host power host-2 --withdraw", 0, "any more"),
-    ]);
+    ])
+    .await;
     let site = format!("(site at {})", desk.url);
     for (line, code, names_site) in
         [("host list", 0, false), ("host delete host-2", 1, true), ("instance stop web", 1, true)]
     {
-        let (ended, shown) = desk.on_terminal(line, async || "no").await;
+        let (ended, shown) = desk.answering(line, async || "no").await;
         assert!(ended == code && shown.contains(&site) == names_site, "{line}: {shown}");
     }
     assert!(desk.requests(1).await.is_empty() && desk.requests(2).await.is_empty());
-    desk.check_lines(&[("host delete host-2", 0, "is not decommissioned")]);
+    desk.expect(&[("host delete host-2", 0, "is not decommissioned")]).await;
     assert_eq!(desk.requests(2).await, ["force_delete"]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_cordon_is_read_back() {
-    let desk = Desk::start(2).await;
+    let desk = Desk::with_tenants(2).await;
     desk.rent(1, "acme", "web").await;
-    desk.check_lines(&[
+    desk.expect(&[
         ("host update host-2 --rack r7", 0, "is updated"),
         ("host cordon --rack r7 --reason fans", 0, "rack r7 is out of service"),
         ("host list --alert Maintenance --not-allocatable -o name", 0, "host-2"),
@@ -110,5 +101,6 @@ async fn a_cordon_is_read_back() {
         ("health create host-2 --probe Maintenance --source desk", 0, "keeps no host from being rented"),
         ("health create host-1 --healthy --mode replace --source desk", 0, "is on host-1"),
         ("host cordon host-1", 1, "has no effect on host-1"),
-    ]);
+    ])
+    .await;
 }

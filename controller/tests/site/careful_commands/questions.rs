@@ -2,28 +2,28 @@
 
 use proto::common::InstanceId;
 
-use super::{Desk, has_line};
-use crate::support::{dpu, host};
+use super::has_line;
+use crate::support::{Desk, ManagedSite, dpu, host};
 
-impl Desk {
+impl Desk<ManagedSite> {
     /// The instance `old` has left host `n`, and globex has taken it; the host is in the same state as before.
     async fn change_tenant(&self, n: usize, old: &str) {
-        self.site.drop_instance(&InstanceId { value: old.to_owned() }).await;
-        self.site.clean(n).await;
-        self.site.put_in_state(&host(n), "Ready").await;
+        self.controller.drop_instance(&InstanceId { value: old.to_owned() }).await;
+        self.controller.clean(n).await;
+        self.controller.put_in_state(&host(n), "Ready").await;
         self.rent(n, "globex", "newcomer").await;
     }
 
-    fn audit_events(&self) -> String {
-        self.succeed("events").stdout
+    async fn audit_events(&self) -> String {
+        self.succeed("events").await.stdout
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_terminal_is_shown_instance_tenant_and_host_and_a_wrong_answer_does_nothing() {
-    let desk = Desk::start(1).await;
+    let desk = Desk::with_tenants(1).await;
     let id = desk.rent(1, "acme", "db").await;
-    let before = desk.audit_events();
+    let before = desk.audit_events().await;
     for (line, effect) in [
         ("instance delete db", "wipes its disks"),
         ("instance reboot db", "without a shutdown"),
@@ -41,17 +41,17 @@ async fn a_terminal_is_shown_instance_tenant_and_host_and_a_wrong_answer_does_no
         ("dpu accept host-1-dpu0", "replaces what it runs"),
         ("dpu forget host-1-dpu0", "disconnects its host"),
     ] {
-        let (code, shown) = desk.on_terminal(line, async || "yes").await;
+        let (code, shown) = desk.answering(line, async || "yes").await;
         assert!(has_line(&shown, &["host-1 is in", "`db`", &id, "tenant acme", effect]), "{line}: {shown}");
         assert!(code == 1 && shown.contains("nothing was done"), "{line}: {shown}");
     }
-    assert_eq!(desk.audit_events(), before);
+    assert_eq!(desk.audit_events().await, before);
     assert!(desk.requests(1).await.is_empty() && !desk.is_released(1).await);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_right_answer_or_yes_goes_on_and_what_harms_nobody_is_not_asked() {
-    let desk = Desk::start(2).await;
+    let desk = Desk::with_tenants(2).await;
     desk.rent(1, "acme", "db").await;
     for (line, word) in [
         ("instance reboot db --reinstall", "host-1"),
@@ -60,13 +60,13 @@ async fn the_right_answer_or_yes_goes_on_and_what_harms_nobody_is_not_asked() {
         ("instance delete db", "host-1"),
         ("dpu forget host-2-dpu1", "host-2-dpu1"),
     ] {
-        let (code, shown) = desk.on_terminal(line, async || word).await;
+        let (code, shown) = desk.answering(line, async || word).await;
         assert!(code == 0 && shown.contains(&format!("Type {word} to go on")), "{line}: {shown}");
     }
-    let (record, requests) = (desk.site.record(1).await, desk.requests(1).await);
+    let (record, requests) = (desk.controller.record(1).await, desk.requests(1).await);
     assert!(["custom_ipxe", "maintenance"].iter().all(|kind| requests.iter().any(|own| own == kind)), "{requests:?}");
     assert!(record.host.quarantine.is_some() && desk.is_released(1).await);
-    assert!(desk.site.record(2).await.dpu(&dpu(2, 1)).is_none());
+    assert!(desk.controller.record(2).await.dpu(&dpu(2, 1)).is_none());
     for line in [
         "dpu quarantine host-1 --clear",
         "dpu quarantine host-1 --yes",
@@ -76,14 +76,14 @@ async fn the_right_answer_or_yes_goes_on_and_what_harms_nobody_is_not_asked() {
         "host power host-2 on --no-wait",
         "host power host-2 off --no-wait --yes",
     ] {
-        let (code, shown) = desk.on_terminal(line, async || "no").await;
+        let (code, shown) = desk.answering(line, async || "no").await;
         assert!(code == 0 && !shown.contains("to go on"), "{line}: {shown}");
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_script_is_not_asked() {
-    let desk = Desk::start(1).await;
+    let desk = Desk::with_tenants(1).await;
     let id = desk.rent(1, "acme", "db").await;
     for (line, answer) in [
         ("instance reboot db --reinstall", format!("instance {id} is being reinstalled\n")),
@@ -91,7 +91,7 @@ async fn a_script_is_not_asked() {
         ("dpu quarantine host-1 -o json", "{}\n".to_owned()),
         ("instance delete db -o json", format!("{{\n  \"id\": \"{id}\"\n}}\n")),
     ] {
-        let ended = desk.succeed(line);
+        let ended = desk.succeed(line).await;
         assert_eq!((ended.stdout, ended.stderr), (answer, String::new()), "{line}");
     }
     assert!(desk.is_released(1).await);
@@ -106,25 +106,25 @@ async fn a_tenant_who_comes_between_question_and_answer_is_spared() {
         ("host request host-4 custom_ipxe", "host-4"),
         ("dpu quarantine host-5", "host-5"),
     ];
-    let desk = Desk::start(lines.len()).await;
+    let desk = Desk::with_tenants(lines.len()).await;
     for (n, (line, word)) in (1..).zip(lines) {
         let old = desk.rent(n, "acme", &format!("db-{n}")).await;
         let answer = async || {
             desk.change_tenant(n, &old).await;
             word
         };
-        let (code, shown) = desk.on_terminal(line, answer).await;
+        let (code, shown) = desk.answering(line, answer).await;
         assert!(code == 1 && (shown.contains("meanwhile") || shown.contains("since the plan")), "{line}: {shown}");
         assert!(desk.requests(n).await.is_empty() && !desk.is_released(n).await, "{line}");
-        assert!(desk.site.record(n).await.host.quarantine.is_none(), "{line}");
+        assert!(desk.controller.record(n).await.host.quarantine.is_none(), "{line}");
     }
 }
 
 /// Three hosts of `pool=a`: acme's `db`, globex's `web`, and a free one. Returns the instances' ids, too.
-async fn pool() -> (Desk, [String; 2]) {
-    let desk = Desk::start(3).await;
+async fn pool() -> (Desk<ManagedSite>, [String; 2]) {
+    let desk = Desk::with_tenants(3).await;
     for n in 1..=3 {
-        desk.succeed(&format!("host label host-{n} pool=a"));
+        desk.succeed(&format!("host label host-{n} pool=a")).await;
     }
     let ids = [desk.rent(1, "acme", "db").await, desk.rent(2, "globex", "web").await];
     (desk, ids)
@@ -141,7 +141,7 @@ fn is_the_plan(text: &str, [db, web]: &[String; 2]) -> bool {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_request_by_selector_shows_whose_disks_it_overwrites_and_hits_only_those() {
     let (desk, ids) = pool().await;
-    let (code, shown) = desk.on_terminal(REINSTALL, async || "3").await;
+    let (code, shown) = desk.answering(REINSTALL, async || "3").await;
     assert!(code == 1 && is_the_plan(&shown, &ids) && shown.contains("nothing was done"), "{shown}");
     assert!(desk.requests(1).await.is_empty());
 
@@ -150,7 +150,7 @@ async fn a_request_by_selector_shows_whose_disks_it_overwrites_and_hits_only_tho
         desk.rent(3, "acme", "late").await;
         "2"
     };
-    let (_, shown) = desk.on_terminal(REINSTALL, answer).await;
+    let (_, shown) = desk.answering(REINSTALL, answer).await;
     assert!(shown.contains("custom_ipxe requested for 1 of 3 hosts, 2 refused"), "{shown}");
     assert_eq!(desk.requests(1).await, ["custom_ipxe"]);
     assert!(desk.requests(2).await.is_empty() && desk.requests(3).await.is_empty());
@@ -159,12 +159,12 @@ async fn a_request_by_selector_shows_whose_disks_it_overwrites_and_hits_only_tho
 #[tokio::test(flavor = "multi_thread")]
 async fn a_script_gets_the_plan_on_its_standard_error_and_goes_on() {
     let (desk, ids) = pool().await;
-    let ended = desk.run(&format!("{REINSTALL} -o json"));
+    let ended = desk.run(&format!("{REINSTALL} -o json")).await;
     let answer: serde_json::Value = serde_json::from_str(&ended.stdout).unwrap();
     assert_eq!((ended.code, &answer["accepted"], &answer["refused"]), (1, &2.into(), &1.into()));
     assert!(is_the_plan(&ended.stderr, &ids) && !ended.stderr.contains("host-3"), "{ended:?}");
     assert_eq!(desk.requests(2).await, ["custom_ipxe"]);
-    let ended = desk.succeed("host request host-1 custom_ipxe");
+    let ended = desk.succeed("host request host-1 custom_ipxe").await;
     assert!(has_line(&ended.stderr, &["`db`", "acme", "overwrites the disk"]), "{ended:?}");
 }
 
@@ -173,9 +173,9 @@ async fn a_plan_in_a_file_spares_a_later_tenant() {
     let (desk, ids) = pool().await;
     let dir = testbed::test_dir();
     let file = dir.path().join("plan.json").display().to_string();
-    desk.succeed(&format!("{REINSTALL} --dry-run --plan {file}"));
+    desk.succeed(&format!("{REINSTALL} --dry-run --plan {file}")).await;
     desk.change_tenant(2, &ids[1]).await;
-    let ended = desk.run(&format!("host request --plan {file}"));
+    let ended = desk.run(&format!("host request --plan {file}")).await;
     assert!(ended.stdout.contains("requested for 1 of 2 hosts"), "{ended:?}");
     assert_eq!(desk.requests(1).await, ["custom_ipxe"]);
     assert!(desk.requests(2).await.is_empty());
@@ -183,8 +183,8 @@ async fn a_plan_in_a_file_spares_a_later_tenant() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_guessed_verb_of_backup_is_not_taken_for_a_directory_unasked() {
-    let desk = Desk::start(1).await;
-    let (code, shown) = desk.on_terminal("backup list --config missing.toml", async || "no").await;
+    let desk = Desk::with_tenants(1).await;
+    let (code, shown) = desk.answering("backup list --config missing.toml", async || "no").await;
     assert_eq!(code, 1, "{shown}");
     assert!(shown.contains("into the directory `list`") && shown.contains("nothing was done"), "{shown}");
 }

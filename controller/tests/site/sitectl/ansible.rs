@@ -22,7 +22,7 @@ fn ansible(dir: &Path, program: &str, arguments: &[&str]) -> String {
 }
 
 async fn confirm_network(desk: &Desk) {
-    let mut forge = desk.daemon.forge().await;
+    let mut forge = desk.controller.forge().await;
     for id in (0..DPUS).map(|place| dpu(1, place)) {
         let request = forge::ManagedHostNetworkConfigRequest { dpu_machine_id: Some((&id).into()) };
         let wanted = forge.get_managed_host_network_config(request).await.unwrap();
@@ -38,7 +38,7 @@ async fn needs_ansible_the_inventory_has_groups_and_variables_and_no_template() 
     let config = config_of(dir.path(), 2, "");
     fs::write(dir.path().join("site.yaml"), site_text(2).replace("  oob_macs:", "  rack: row-7\n  oob_macs:")).unwrap();
     let daemon = start(dir.path(), config).await;
-    let desk = Desk { url: daemon.url(), daemon, dir };
+    let desk = Desk::at(daemon, dir);
     confirm_network(&desk).await;
     desk.json("host label host-1 pool=a-b").await;
     desk.json("host label host-2 pool=a_b spare=no").await;
@@ -48,7 +48,7 @@ async fn needs_ansible_the_inventory_has_groups_and_variables_and_no_template() 
     let save = async |filter: &str| {
         let output = desk.run(&format!("host list {filter} -o ansible")).await;
         fs::write(path.join("inventory.yaml"), &output.stdout).unwrap();
-        String::from_utf8(output.stdout).unwrap()
+        output.stdout
     };
     eventually("the instance's address", async || {
         confirm_network(&desk).await;
@@ -76,7 +76,7 @@ async fn needs_ansible_the_inventory_has_groups_and_variables_and_no_template() 
 
     save("--tenant nobody").await;
     assert!(!ansible(path, "ansible-inventory", &["--list"]).contains("host-"));
-    desk.daemon.stop().await;
+    desk.controller.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -89,5 +89,5 @@ async fn only_a_plain_list_of_hosts_is_an_inventory() {
         ("vpc list -o ansible", 2, "ansible is for `host list` only"),
     ])
     .await;
-    desk.daemon.stop().await;
+    desk.controller.stop().await;
 }

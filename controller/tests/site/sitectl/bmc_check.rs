@@ -10,8 +10,8 @@ use super::sitectl;
 async fn expect(arguments: &str, code: i32, words: &[&str]) {
     let controller = format!("http://{}", testbed::reserved_address().unwrap());
     let output = sitectl(&controller, &format!("bmc check {arguments}")).await;
-    let text = String::from_utf8([output.stderr, output.stdout].concat()).unwrap();
-    assert_eq!(output.status.code(), Some(code), "{text}");
+    let text = output.text();
+    assert_eq!(output.code, code, "{text}");
     assert!(words.iter().all(|word| text.contains(word)) && !text.contains(BMC_PASSWORD), "{text}");
 }
 

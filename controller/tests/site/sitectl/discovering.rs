@@ -27,8 +27,7 @@ async fn a_sheet_becomes_hosts() {
         ("host list", 0, "gpu-2, gpu-3; see `sitectl host expected`"),
     ])
     .await;
-    eventually("the listed addresses to be explored", async || site.run("host show gpu-1").await.status.success())
-        .await;
+    eventually("the listed addresses to be explored", async || site.run("host show gpu-1").await.code == 0).await;
     site.expect(&[
         (&format!("host discover {second} {of_second}"), 0, "hosts: 1 added, 1 still expected"),
         ("host show gpu-2", 0, "SN2"),
@@ -44,7 +43,7 @@ async fn a_sheet_becomes_hosts() {
     let shown = &site.json("host show gpu-1").await["summary"];
     assert_eq!([&shown["serial"], &shown["rack"]], ["SN1", "r7"]);
     assert!(!fs::read_to_string(site.dir.path().join("site.db.logins")).unwrap().contains("expected/"));
-    site.daemon.stop().await;
+    site.controller.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -63,7 +62,7 @@ async fn a_short_entry_of_the_site_file_outlasts_restarts() {
         fs::write(dir.path().join("site.yaml"), &text).unwrap();
         let daemon = start(dir.path(), config).await;
         let output = super::sitectl(&daemon.url(), line).await;
-        assert!(String::from_utf8_lossy(&output.stdout).contains(words), "{line}: {output:?}");
+        assert!(output.stdout.contains(words), "{line}: {output:?}");
         daemon.stop().await;
     }
 }

@@ -15,7 +15,7 @@ pub(super) async fn mixed_site() -> Desk {
     for (n, place) in (1..=3).flat_map(|n| [(n, 0), (n, 1)]) {
         daemon.forge().await.record_dpu_network_status(healthy(&dpu(n, place))).await.unwrap();
     }
-    let site = Desk { url: daemon.url(), daemon, dir };
+    let site = Desk::at(daemon, dir);
     site.json("vpc create blue --tenant acme --prefix 10.20.0.0/24 --prefix 10.20.1.0/24").await;
     site.json("instance create --host host-2 --vpc blue --name web").await;
     site.json("health insert host-3 --probe Maintenance --classification PreventAllocations --message fan,psu").await;
@@ -23,14 +23,6 @@ pub(super) async fn mixed_site() -> Desk {
     let waits = async || site.printed("host list --state assigned/waitingfornetworkconfig -o name").await == "host-2";
     eventually("the instance to wait for its DPUs", waits).await;
     site
-}
-
-impl Desk {
-    pub(super) async fn printed(&self, line: &str) -> String {
-        let output = self.run(line).await;
-        assert!(output.status.success(), "{line}: {}", String::from_utf8_lossy(&output.stderr));
-        String::from_utf8(output.stdout).unwrap().trim_end().to_owned()
-    }
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -134,7 +126,7 @@ async fn a_watch_tells_who_comes_changes_and_goes() {
         assert_eq!(last, expected, "{line}");
     }
     // An open stream does not hold up the end, and the client notices that.
-    site.daemon.stop().await;
+    site.controller.stop().await;
     assert_eq!(tokio::task::block_in_place(|| watch.wait()).unwrap().code(), Some(4));
 }
 

@@ -50,7 +50,7 @@ async fn create_refuses_what_exists_and_update_what_does_not() {
         ("image show os", 0, "second"),
     ])
     .await;
-    site.daemon.stop().await;
+    site.controller.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -65,7 +65,7 @@ async fn an_updated_alert_keeps_its_effect_and_its_end() {
         ("health delete host-1", 0, "is off host-1"),
     ])
     .await;
-    site.daemon.stop().await;
+    site.controller.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -103,5 +103,5 @@ async fn lists_share_their_filters_and_formats() {
         ("segment show disks --vpc red", 0, "10.20.4.0/24"),
     ])
     .await;
-    site.daemon.stop().await;
+    site.controller.stop().await;
 }

@@ -66,7 +66,7 @@ async fn a_plan_spares_hosts_that_have_changed_since() {
     let dir = testbed::test_dir();
     let daemon = start(dir.path(), config_of(dir.path(), 3, "")).await;
     let plan = dir.path().join("plan.json").display().to_string();
-    let site = Desk { url: daemon.url(), daemon, dir };
+    let site = Desk::at(daemon, dir);
     site.expect(&[
         ("host label host-1 pool=old", 0, ""),
         ("host label host-2 pool=old", 0, ""),
@@ -92,7 +92,7 @@ async fn a_plan_spares_hosts_that_have_changed_since() {
         ),
     ])
     .await;
-    eventually("the deletion", async || site.run("host list -o name").await.stdout == b"host-2\nhost-3\n").await;
+    eventually("the deletion", async || site.run("host list -o name").await.stdout == "host-2\nhost-3\n").await;
     // No tenant has approved it, so it stays pending.
     site.json("host request host-2 host_reprovision --reason CVE").await;
     let detail = site.json("host show host-2").await;
@@ -132,7 +132,7 @@ async fn a_report_of_somebody_else_is_not_replaced_unasked() {
 async fn reports_expire_without_a_sweep() {
     let dir = testbed::test_dir();
     let daemon = start(dir.path(), config_of(dir.path(), 1, "timing.sweep_secs = 3600")).await;
-    let site = Desk { url: daemon.url(), daemon, dir };
+    let site = Desk::at(daemon, dir);
     let host = crate::support::host(2);
     site.json(&format!("host add host-2 --machine-id {host} --bmc-url http://127.0.0.1:2 --state Ready --rack r7"))
         .await;
@@ -159,7 +159,7 @@ async fn a_site_can_require_reasons() {
     let pack = dir.path().join("pack");
     copy_pack(&pack);
     change_pack(&pack);
-    let site = Desk { url: daemon.url(), daemon, dir };
+    let site = Desk::at(daemon, dir);
     let apply = format!("rules apply {} --yes --force", pack.display());
     site.expect(&[
         ("host label host-1 pool=a", 1, "add --reason"),

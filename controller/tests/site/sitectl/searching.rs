@@ -27,7 +27,7 @@ async fn described_site() -> Desk {
     );
     fs::write(dir.path().join("site.yaml"), site_text(25) + described.as_str()).unwrap();
     let daemon = start(dir.path(), config).await;
-    let site = Desk { url: daemon.url(), daemon, dir };
+    let site = Desk::at(daemon, dir);
     site.json("vpc create blue --tenant acme --prefix 10.20.0.0/24").await;
     site.json("instance create --host host-2 --vpc blue --name Zürich-DB --allow-unhealthy").await;
     site
@@ -36,7 +36,7 @@ async fn described_site() -> Desk {
 impl Desk {
     async fn search(&self, query: &str, limit: u32) -> Result<SearchHostsResponse, Status> {
         let request = SearchHostsRequest { query: query.to_owned(), limit };
-        self.daemon.operators().await.search_hosts(request).await.map(Response::into_inner)
+        self.controller.operators().await.search_hosts(request).await.map(Response::into_inner)
     }
 }
 
@@ -171,6 +171,6 @@ async fn host_show_works_with_a_controller_without_search() {
     let url = format!("http://{}", listener.local_addr().unwrap());
     let server = tonic::transport::Server::builder().add_service(SiteServer::new(WithoutSearch));
     tokio::spawn(server.serve_with_incoming(TcpIncoming::from(listener)));
-    assert_eq!(error(&sitectl(&url, "host show host-1").await), (Some(0), String::new()));
-    assert_eq!(error(&sitectl(&url, "host show web").await), (Some(3), "sitectl: there is no host `web`\n".to_owned()));
+    assert_eq!(error(&sitectl(&url, "host show host-1").await), (0, String::new()));
+    assert_eq!(error(&sitectl(&url, "host show web").await), (3, "sitectl: there is no host `web`\n".to_owned()));
 }

@@ -106,6 +106,6 @@ async fn top_restores_the_terminal_however_it_ends() {
     assert!(Command::new("sh").args(["-c", &format!("kill {}", top.value("pid"))]).status().unwrap().success());
     top.is_restored_after_exit("0").await;
     let top = Terminal::with_top(&site.url).await;
-    site.daemon.stop().await;
+    site.controller.stop().await;
     top.is_restored_after_exit("4").await;
 }

@@ -1,10 +1,11 @@
 //! The one site that the controller's tests stand on: what it consists of, and what agents, tenants and operators ask of
 //! it. [`TestSite`] stands still, [`ManagedSite`] has BMCs and is moved by the reconciler, [`Daemon`] is the whole program,
-//! [`Guarded`] the same behind certificates.
+//! [`Guarded`] the same behind certificates. At a [`Desk`], an operator runs `sitectl`.
 
 #[macro_use]
 mod database;
 mod daemon;
+mod desk;
 mod findings;
 mod guarded;
 mod history;
@@ -37,6 +38,7 @@ use tonic::{Request, Status};
 
 pub(crate) use daemon::{Daemon, config, config_of, refused, start};
 pub(crate) use database::{Database, lose_answer};
+pub(crate) use desk::{Desk, Ended, sitectl};
 pub(crate) use findings::{DAMAGED, repair_finding};
 pub(crate) use guarded::{Guarded, ISSUER, Pair, Signer, now, write_tls};
 pub(crate) use history::record_as_run_before;

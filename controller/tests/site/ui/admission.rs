@@ -6,12 +6,12 @@ use proto::site::{PageLoginRequest, site_client::SiteClient};
 use reqwest::{Certificate, Client, Identity};
 use tonic::Code;
 
-use super::{Desk, client};
+use super::{PageReader, client};
 use crate::support::{Guarded, Pair, config, eventually, refused};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_open_page_is_for_this_machine_and_only_for_reading() {
-    let desk = Desk::start(1).await;
+    let reader = PageReader::start(1).await;
     for (host, accept, status) in [
         ("localhost:8080", "text/html", 200),
         ("127.0.0.1", "text/html", 200),
@@ -21,18 +21,18 @@ async fn an_open_page_is_for_this_machine_and_only_for_reading() {
         ("localhost.rebound.example", "text/html", 403),
         ("127.0.0.1.rebound.example", "text/html", 403),
     ] {
-        let request = desk.client.get(format!("{}/hosts", desk.page)).header("host", host).header("accept", accept);
+        let request = reader.client.get(format!("{}/hosts", reader.page)).header("host", host).header("accept", accept);
         let response = request.send().await.unwrap();
         assert_eq!(response.status(), status, "{host} {accept}");
         let policy = response.headers()["content-security-policy"].to_str().unwrap();
         assert!(policy.starts_with("default-src 'none'; script-src 'self'; style-src 'self';"), "{policy}");
     }
-    assert_eq!(desk.client.post(format!("{}/hosts", desk.page)).send().await.unwrap().status(), 405);
+    assert_eq!(reader.client.post(format!("{}/hosts", reader.page)).send().await.unwrap().status(), 405);
     for (path, text) in [("healthz", "ok\n"), ("readyz", "ready\n")] {
-        let response = desk.client.get(format!("{}/{path}", desk.metrics)).send().await.unwrap();
+        let response = reader.client.get(format!("{}/{path}", reader.metrics)).send().await.unwrap();
         assert_eq!(response.error_for_status().unwrap().text().await.unwrap(), text);
     }
-    desk.daemon.stop().await;
+    reader.desk.controller.stop().await;
 
     let dir = testbed::test_dir();
     let refusal = refused(config(dir.path(), "ui_listen = '0.0.0.0:0'")).await;

@@ -4,21 +4,21 @@ use std::fs;
 
 use serde_json::json;
 
-use super::Desk;
+use super::PageReader;
 use crate::support::{eventually, host};
 
 const PASSWORD: &str = "from-the-sheet";
 
-impl Desk {
+impl PageReader {
     /// Lists the hosts `new-1` and so on for the rack `r9`. None is found, because their BMCs have no addresses.
     pub(super) async fn expect_hosts(&self, hosts: usize) {
         let mut sheet = "Name,Serial,Rack,BMC user,BMC password\n".to_owned();
         for n in 1..=hosts {
             sheet += &format!("new-{n},7XK2Q{n},r9,root,{PASSWORD}\n");
         }
-        let path = self.dir.path().join("delivery.csv");
+        let path = self.desk.dir.path().join("delivery.csv");
         fs::write(&path, sheet).unwrap();
-        self.sitectl(&format!("host create --file {}", path.display())).await;
+        self.desk.printed(&format!("host create --file {}", path.display())).await;
         for page in ["fleet", "hosts"] {
             eventually("the expected hosts to be counted", async || self.json(page).await["expected_hosts"] == hosts)
                 .await;
@@ -28,36 +28,36 @@ impl Desk {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_rack_can_be_followed_from_its_expected_hosts() {
-    let desk = Desk::start(4).await;
-    desk.report_all(4).await;
-    desk.expect_hosts(101).await;
+    let reader = PageReader::start(4).await;
+    reader.report_all(4).await;
+    reader.expect_hosts(101).await;
     for page in ["fleet", "hosts", "hosts?rack=r9", "attention", "racks"] {
-        desk.says(page, "The site still expects 101 hosts.").await;
+        reader.says(page, "The site still expects 101 hosts.").await;
     }
-    assert_eq!(desk.json("hosts?rack=r0").await["expected_hosts"], 0);
-    desk.says("arrivals?rack=r9", "its BMC has no known address").await;
-    desk.says("hosts/new-7", "new-7 is expected, but not a host yet: ").await;
-    assert!(!desk.json("arrivals").await.to_string().contains(PASSWORD));
+    assert_eq!(reader.json("hosts?rack=r0").await["expected_hosts"], 0);
+    reader.says("arrivals?rack=r9", "its BMC has no known address").await;
+    reader.says("hosts/new-7", "new-7 is expected, but not a host yet: ").await;
+    assert!(!reader.json("arrivals").await.to_string().contains(PASSWORD));
     let names = Vec::from_iter((1..=101).map(|n| format!("new-{n}")));
-    assert_eq!(desk.column("arrivals?rack=r9", "expected", "name").await, names);
+    assert_eq!(reader.column("arrivals?rack=r9", "expected", "name").await, names);
 
-    let path = desk.dir.path().join("host.yaml");
+    let path = reader.desk.dir.path().join("host.yaml");
     let bmc = testbed::VendorBmc::start("generic").await.unwrap();
     fs::write(
         &path,
         format!("hosts: [{{name: found, machine_id: {}, rack: r9, bmc: {{url: '{}'}}}}]", host(9), bmc.url()),
     )
     .unwrap();
-    desk.sitectl(&format!("host create --file {}", path.display())).await;
+    reader.desk.printed(&format!("host create --file {}", path.display())).await;
     let old_rack = json!({"name": "r0", "expected": 0, "in_setup": 0, "need_attention": 1, "ready": 3});
     eventually("the hosts to be counted", async || {
-        let page = desk.json("arrivals").await;
+        let page = reader.json("arrivals").await;
         page["racks"][0] == old_rack && page["hosts"].as_array().unwrap().len() == 2
     })
     .await;
-    let new_rack = desk.json("arrivals?rack=r9").await;
+    let new_rack = reader.json("arrivals?rack=r9").await;
     assert_eq!(new_rack["hosts"][0]["name"], "found");
     assert_eq!(new_rack["racks"][0]["expected"], 101);
-    desk.says("arrivals?rack=r9", "0 of 102").await;
-    desk.daemon.stop().await;
+    reader.says("arrivals?rack=r9", "0 of 102").await;
+    reader.desk.controller.stop().await;
 }

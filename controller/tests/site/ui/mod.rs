@@ -9,7 +9,7 @@ mod on_call;
 mod pages;
 mod search;
 
-use std::{fs, process::Command};
+use std::fs;
 
 use controller::Config;
 use proto::{forge, health, site::PageLoginRequest};
@@ -17,7 +17,7 @@ use serde_json::Value;
 
 use crate::{
     costs::large_site,
-    support::{Daemon, acknowledgement, alert, change_pack, config, copy_pack, dpu, eventually, start},
+    support::{Desk, acknowledgement, alert, change_pack, config, copy_pack, dpu, eventually, start},
 };
 
 /// All pages that every site has.
@@ -56,13 +56,12 @@ ui_listen = '127.0.0.1:0'
 site_name = 'oslo<1>'
 instances.fulfilled_by_others = ['os.ipxe', 'os.image', 'os.user_data']";
 
-/// A controller without certificates, and its page.
-struct Desk {
-    daemon: Daemon,
+/// An operator at a controller without certificates, who also reads its page and its metrics.
+struct PageReader {
+    desk: Desk,
     page: String,
     metrics: String,
     client: reqwest::Client,
-    dir: testbed::TestDir,
 }
 
 fn client() -> reqwest::ClientBuilder {
@@ -70,7 +69,7 @@ fn client() -> reqwest::ClientBuilder {
     reqwest::Client::builder().no_proxy().redirect(reqwest::redirect::Policy::none())
 }
 
-impl Desk {
+impl PageReader {
     /// Hosts without BMCs, in racks of forty. Every fourth has failed, the others are Ready.
     async fn start(hosts: usize) -> Self {
         Self::start_with(hosts, |_| {}).await
@@ -99,17 +98,17 @@ impl Desk {
         let daemon = start(dir.path(), config).await;
         let login = daemon.operators().await.login_to_page(PageLoginRequest {}).await.unwrap().into_inner();
         let (page, metrics) = (format!("http://{}", login.address), format!("http://{metrics}"));
-        Self { daemon, page, metrics, client: client().build().unwrap(), dir }
+        Self { desk: Desk::at(daemon, dir), page, metrics, client: client().build().unwrap() }
     }
 
     /// Four hosts: the first has a tenant, an uplink of the second is down, an operator has a report on the third, and
     /// the fourth has failed. Other rules are in a canary on the first two.
     async fn eventful() -> Self {
-        let desk = Self::start(4).await;
+        let reader = Self::start(4).await;
         for (n, place) in (1..=4).flat_map(|n| [(n, 0), (n, 1)]) {
-            desk.report(n, place, (n, place) != (2, 0)).await;
+            reader.report(n, place, (n, place) != (2, 0)).await;
         }
-        let pack = desk.dir.path().join("pack");
+        let pack = reader.desk.dir.path().join("pack");
         copy_pack(&pack);
         change_pack(&pack);
         for line in [
@@ -123,20 +122,20 @@ impl Desk {
                 pack.display()
             ),
         ] {
-            desk.sitectl(&line).await;
+            reader.desk.printed(&line).await;
         }
         eventually("the hosts to be counted", async || {
-            let fleet = desk.json("fleet").await;
+            let fleet = reader.json("fleet").await;
             fleet["total"]["troubles"]["withheld"] == 2
                 && fleet["states"]["Assigned/WaitingForNetworkConfig"]["hosts"] == 1
         })
         .await;
-        desk
+        reader
     }
 
     /// A DPU runs what it should, with two uplinks. The certificate of a primary DPU expires in three days.
     async fn report(&self, n: usize, place: usize, is_p0_up: bool) {
-        let (mut forge, id) = (self.daemon.forge().await, dpu(n, place));
+        let (mut forge, id) = (self.desk.controller.forge().await, dpu(n, place));
         let request = forge::ManagedHostNetworkConfigRequest { dpu_machine_id: Some((&id).into()) };
         let mut status = acknowledgement(&id, forge.get_managed_host_network_config(request).await.unwrap().get_ref());
         let up = |id: &str, target: Option<&str>| health::HealthProbeSuccess {
@@ -176,14 +175,5 @@ impl Desk {
     async fn metric(&self, name: &str) -> u64 {
         let text = self.client.get(format!("{}/metrics", self.metrics)).send().await.unwrap().text().await.unwrap();
         text.lines().find_map(|line| line.strip_prefix(&format!("site_controller_{name} "))).unwrap().parse().unwrap()
-    }
-
-    /// What a command of `sitectl` prints, which has to succeed.
-    async fn sitectl(&self, line: &str) -> String {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_sitectl"));
-        command.args(line.split(' ')).env("SITECTL_CONTROLLER", self.daemon.url());
-        let output = tokio::task::spawn_blocking(move || command.output().unwrap()).await.unwrap();
-        assert!(output.status.success(), "{line}: {output:?}");
-        String::from_utf8(output.stdout).unwrap()
     }
 }

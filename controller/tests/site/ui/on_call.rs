@@ -4,7 +4,7 @@ use std::{collections::BTreeSet, fs};
 
 use serde_json::{Value, json};
 
-use super::{Desk, HOSTILE, PAGES};
+use super::{HOSTILE, PAGES, PageReader};
 use crate::support::{eventually, host};
 
 /// In the tenant's user data, iPXE script and image URL.
@@ -17,17 +17,17 @@ rules:
 - {direction: egress, action: permit, protocol: any}
 ";
 
-impl Desk {
+impl PageReader {
     /// Eight hosts. 1 has `web` in the VPC `blue`, 2 has `db` in its peer `red`, 3 is out of service, 4 and 8 have
     /// failed, 5 has a tenant and is quarantined, 6 waits for a work order, and the DPUs of 7 have never reported.
     pub(super) async fn on_call() -> Self {
-        let desk = Self::start(8).await;
+        let reader = Self::start(8).await;
         for (n, place) in [1, 2, 3, 4, 5, 6, 8].into_iter().flat_map(|n| [(n, 0), (n, 1)]) {
-            desk.report(n, place, true).await;
+            reader.report(n, place, true).await;
         }
         let file = |name: &str, text: &str| {
-            fs::write(desk.dir.path().join(name), text).unwrap();
-            desk.dir.path().join(name).display().to_string()
+            fs::write(reader.desk.dir.path().join(name), text).unwrap();
+            reader.desk.dir.path().join(name).display().to_string()
         };
         let (group, script) = (file("group.yaml", GROUP), file("boot.ipxe", &format!("#!ipxe\nchain {SECRET}\n")));
         let user_data = file("user-data", &format!("#cloud-config\npassword: {SECRET}\n"));
@@ -45,16 +45,16 @@ impl Desk {
             format!("health insert host-3 --probe Maintenance --classification PreventAllocations --message {HOSTILE}"),
             "host event host-6 credentials.nic_lockdown --argument value=due".to_owned(),
         ] {
-            desk.sitectl(&line).await;
+            reader.desk.printed(&line).await;
         }
         eventually("the hosts to be counted", async || {
-            let urgencies = desk.json("attention").await["hosts_by_urgency"].take();
+            let urgencies = reader.json("attention").await["hosts_by_urgency"].take();
             urgencies["tenant_waits"] == 1
                 && urgencies["planned"] == 1
-                && desk.json("work").await["orders"][0].is_object()
+                && reader.json("work").await["orders"][0].is_object()
         })
         .await;
-        desk
+        reader
     }
 
     /// One field of all rows of a list, page by page.
@@ -74,7 +74,7 @@ impl Desk {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn on_call_pages_list_the_site_and_begin_with_tenants_who_wait() {
-    let desk = Desk::on_call().await;
+    let reader = PageReader::on_call().await;
     for (page, pointer, expected) in [
         ("fleet", "/tenants_waiting", json!(1)),
         ("attention", "/groups/0/urgency", json!("tenant_waits")),
@@ -105,10 +105,10 @@ async fn on_call_pages_list_the_site_and_begin_with_tenants_who_wait() {
         ("work", "/orders/0/host", json!("host-6")),
         ("work?host=host-1", "/orders", json!([])),
     ] {
-        let whole = desk.json(page).await;
+        let whole = reader.json(page).await;
         assert_eq!(whole.pointer(pointer).unwrap_or(&Value::Null), &expected, "{page} {pointer}: {whole}");
     }
-    assert_eq!(desk.column("dpus?status=silent", "dpus", "host").await, ["host-7"; 2]);
+    assert_eq!(reader.column("dpus?status=silent", "dpus", "host").await, ["host-7"; 2]);
     for (page, status, words) in [
         ("hosts?sort=size", 400, "sort: expected one of name, state"),
         ("dpus?status=quiet", 400, "status: expected `silent`"),
@@ -119,36 +119,36 @@ async fn on_call_pages_list_the_site_and_begin_with_tenants_who_wait() {
         ("instances/web?to=%3Cb%3E", 200, "There is no instance `&lt;b&gt;`."),
         ("fleet", 200, "href=\"/dpus?status=silent\""),
     ] {
-        let (seen, text) = desk.get(page).await;
+        let (seen, text) = reader.get(page).await;
         assert!(seen == status && text.contains(words), "{page}: {seen} without {words}: {text}");
     }
-    desk.daemon.stop().await;
+    reader.desk.controller.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn on_call_an_instances_page_judges_as_sitectl_does() {
-    let desk = Desk::on_call().await;
+    let reader = PageReader::on_call().await;
     for (to, port, is_permitted) in [("db", "tcp/443", true), ("db", "tcp/22", false), ("host-5", "icmp", false)] {
-        let page = desk.json(&format!("instances/web?to={to}&port={port}")).await;
-        let expected = desk.sitectl(&format!("instance reach web {to} --port {port} -o json")).await;
+        let page = reader.json(&format!("instances/web?to={to}&port={port}")).await;
+        let expected = reader.desk.printed(&format!("instance reach web {to} --port {port} -o json")).await;
         let reach = &page["reach"]["destinations"][0]["reach"];
         assert_eq!(reach, &serde_json::from_str::<Value>(&expected).unwrap());
         assert_eq!(reach["permitted"], is_permitted, "{to} {port}");
     }
-    let page = desk.json("instances/web").await;
+    let page = reader.json("instances/web").await;
     let names = page["reach"]["destinations"].as_array().unwrap().iter().map(|to| to["name"].as_str().unwrap());
     assert_eq!(Vec::from_iter(names), ["<img/src=x/onerror=alert(1)>", "db", "1.1.1.1"]);
     assert_eq!(page["reach"]["destinations"][2]["reach"]["permitted"], true);
-    desk.daemon.stop().await;
+    reader.desk.controller.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn on_call_every_link_leads_to_a_page_without_secrets_or_markup_of_users() {
-    let desk = Desk::on_call().await;
+    let reader = PageReader::on_call().await;
     let mut open = Vec::from(PAGES.map(str::to_owned));
     let mut known = BTreeSet::from_iter(open.clone());
     while let Some(page) = open.pop() {
-        let (status, text) = desk.get(&page).await;
+        let (status, text) = reader.get(&page).await;
         assert_eq!(status, 200, "{page}: {text}");
         assert!(!text.contains(SECRET) && !text.contains('\u{202e}'), "{page}: {text}");
         assert!(page.contains(".json") || !text.contains("<img"), "{page}: {text}");
@@ -162,30 +162,30 @@ async fn on_call_every_link_leads_to_a_page_without_secrets_or_markup_of_users()
     {
         assert!(known.iter().any(|page| page.starts_with(kind)), "no link to {kind}");
     }
-    desk.daemon.stop().await;
+    reader.desk.controller.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn on_call_lists_are_paged_in_natural_order() {
-    let desk = Desk::start(410).await;
+    let reader = PageReader::start(410).await;
     let mut names: Vec<_> = (1..=410).map(|n| format!("host-{n}")).collect();
     for sort in ["name", "rack", "tenant"] {
-        assert_eq!(desk.column(&format!("hosts?sort={sort}"), "hosts", "name").await, names, "{sort}");
+        assert_eq!(reader.column(&format!("hosts?sort={sort}"), "hosts", "name").await, names, "{sort}");
     }
     let of_dpus: Vec<_> = names.iter().flat_map(|name| [name.clone(), name.clone()]).collect();
-    assert_eq!(desk.column("dpus?sort=name", "dpus", "host").await, of_dpus);
+    assert_eq!(reader.column("dpus?sort=name", "dpus", "host").await, of_dpus);
     names.reverse();
-    assert_eq!(desk.column("hosts?sort=-rack", "hosts", "name").await, names);
+    assert_eq!(reader.column("hosts?sort=-rack", "hosts", "name").await, names);
     let racks: Vec<_> = (0..=10).map(|n| format!("r{n}")).collect();
-    assert_eq!(desk.column("racks?sort=name", "racks", "name").await, racks);
-    desk.daemon.stop().await;
+    assert_eq!(reader.column("racks?sort=name", "racks", "name").await, racks);
+    reader.desk.controller.stop().await;
 }
 
 /// Adds a failed host, whose BMC the rules leave alone.
-async fn add_host_with_bmc(desk: &Desk, number: usize) -> testbed::VendorBmc {
+async fn add_host_with_bmc(reader: &PageReader, number: usize) -> testbed::VendorBmc {
     let bmc = testbed::VendorBmc::start("dell").await.unwrap();
     bmc.set_login("root", "bmc-password");
-    let path = desk.dir.path().join("host.yaml");
+    let path = reader.desk.dir.path().join("host.yaml");
     let id = host(number);
     let url = bmc.url();
     let spec = format!(
@@ -193,34 +193,34 @@ async fn add_host_with_bmc(desk: &Desk, number: usize) -> testbed::VendorBmc {
          bmc: {{url: '{url}', username: root, password: bmc-password}}\n"
     );
     fs::write(&path, spec).unwrap();
-    desk.sitectl(&format!("host add --file {}", path.display())).await;
+    reader.desk.printed(&format!("host add --file {}", path.display())).await;
     bmc
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn on_call_the_list_reads_no_bmc_until_that_is_turned_on() {
-    let desk = Desk::start(1).await;
-    let _only_listed = add_host_with_bmc(&desk, 8).await;
-    let _opened = add_host_with_bmc(&desk, 9).await;
-    desk.says("hosts", "host-8").await;
+    let reader = PageReader::start(1).await;
+    let _only_listed = add_host_with_bmc(&reader, 8).await;
+    let _opened = add_host_with_bmc(&reader, 9).await;
+    reader.says("hosts", "host-8").await;
     // A read that the list had started would be ahead of this one.
-    eventually("the BMC to be read", async || desk.json("hosts/host-9").await["machine"]["power"] == "on").await;
-    let hosts = desk.json("hosts").await["hosts"].take();
+    eventually("the BMC to be read", async || reader.json("hosts/host-9").await["machine"]["power"] == "on").await;
+    let hosts = reader.json("hosts").await["hosts"].take();
     assert_eq!([&hosts[1]["power"], &hosts[2]["power"]], ["", "on"]);
-    desk.daemon.stop().await;
+    reader.desk.controller.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn on_call_a_hosts_page_reads_power_model_and_firmware_from_its_bmc() {
-    let desk = Desk::start_with(1, |config| config.sensors.power_in_host_list = true).await;
-    let bmc = add_host_with_bmc(&desk, 9).await;
+    let reader = PageReader::start_with(1, |config| config.sensors.power_in_host_list = true).await;
+    let bmc = add_host_with_bmc(&reader, 9).await;
     let url = bmc.url();
-    eventually("the list to show the power", async || desk.get("hosts").await.1.contains("good\">on<")).await;
-    assert_eq!(desk.json("hosts").await["hosts"][1]["power"], "on");
-    eventually("the BMC to be read", async || desk.json("hosts/host-9").await["machine"]["bmc_firmware"] != "").await;
-    let machine = desk.json("hosts/host-9").await["machine"].take();
+    eventually("the list to show the power", async || reader.get("hosts").await.1.contains("good\">on<")).await;
+    assert_eq!(reader.json("hosts").await["hosts"][1]["power"], "on");
+    eventually("the BMC to be read", async || reader.json("hosts/host-9").await["machine"]["bmc_firmware"] != "").await;
+    let machine = reader.json("hosts/host-9").await["machine"].take();
     assert!(machine["power"] == "on" && machine["model"] != "", "{machine}");
-    let (_, page) = desk.get("hosts/host-9").await;
+    let (_, page) = reader.get("hosts/host-9").await;
     assert!(page.contains(&format!("<a href=\"{url}\"")) && !page.contains("bmc-password"), "{page}");
-    desk.daemon.stop().await;
+    reader.desk.controller.stop().await;
 }

@@ -2,12 +2,12 @@
 
 use serde_json::{Value, json};
 
-use super::{Desk, PAGES};
+use super::{PAGES, PageReader};
 use crate::support::eventually;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn pages_tell_what_is_wrong_and_what_to_do() {
-    let desk = Desk::eventful().await;
+    let reader = PageReader::eventful().await;
     for (page, pointer, expected) in [
         ("fleet", "/total/hosts", json!(4)),
         ("fleet", "/total/troubles/needs_operator", json!(1)),
@@ -40,7 +40,7 @@ async fn pages_tell_what_is_wrong_and_what_to_do() {
         ("events?who=nobody", "/acts", json!([])),
         ("certificates", "/dpus_reported", json!(8)),
     ] {
-        let whole = desk.json(page).await;
+        let whole = reader.json(page).await;
         assert_eq!(whole.pointer(pointer).unwrap_or(&Value::Null), &expected, "{page} {pointer}: {whole}");
     }
     for (page, status, words) in [
@@ -66,93 +66,93 @@ async fn pages_tell_what_is_wrong_and_what_to_do() {
         ("attention?from=18446744073709551615", 200, "3 hosts in all"),
         ("rules/source?file=../config.toml", 404, "This pack has no file"),
     ] {
-        let (seen, text) = desk.get(page).await;
+        let (seen, text) = reader.get(page).await;
         assert!(seen == status && text.contains(words), "{page}: {seen} without {words}: {text}");
     }
     for page in PAGES.into_iter().chain(["hosts/host-3"]) {
-        let (_, text) = desk.get(page).await;
+        let (_, text) = reader.get(page).await;
         assert!(!text.contains("<img") && !text.contains('\u{202e}'), "{page}: {text}");
-        testbed::check_no_password(format!("{text}{}", desk.json(page).await).as_bytes()).unwrap();
+        testbed::check_no_password(format!("{text}{}", reader.json(page).await).as_bytes()).unwrap();
     }
-    assert_eq!(desk.sitectl("ui login").await, format!("{}/\n", desk.page));
+    assert_eq!(reader.desk.succeed("ui login").await.stdout, format!("{}/\n", reader.page));
     for (format, words) in [
         ("mermaid", "[\"Ready (2, 2 unallocatable"),
         ("dot", "\"Ready\" -> \"Maintenance\" [label=\"h.requests.maintenance\""),
         ("svg", "<title>Failed (1, 1 needing an operator"),
     ] {
-        let drawing = desk.sitectl(&format!("rules graph --site -o {format}")).await;
+        let drawing = reader.desk.printed(&format!("rules graph --site -o {format}")).await;
         assert!(drawing.contains(words), "{format}: {drawing}");
     }
-    desk.daemon.stop().await;
+    reader.desk.controller.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_hosts_page_shows_its_serial() {
-    let (desk, bmc) = (Desk::start(1).await, testbed::VendorBmc::start("generic").await.unwrap());
+    let (reader, bmc) = (PageReader::start(1).await, testbed::VendorBmc::start("generic").await.unwrap());
     let id = crate::support::host(9);
-    desk.sitectl(&format!("host add host-9 --machine-id {id} --serial sn-9 --bmc-url {}", bmc.url())).await;
-    assert!(desk.get("hosts/host-9").await.1.contains("<dt>Serial</dt><dd><code>SN-9</code></dd>"));
-    desk.daemon.stop().await;
+    reader.desk.printed(&format!("host add host-9 --machine-id {id} --serial sn-9 --bmc-url {}", bmc.url())).await;
+    assert!(reader.get("hosts/host-9").await.1.contains("<dt>Serial</dt><dd><code>SN-9</code></dd>"));
+    reader.desk.controller.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_menu_leads_to_every_page_and_tenants_show_their_quota() {
-    let desk = Desk::start(0).await;
-    desk.sitectl("tenant create acme").await;
-    desk.sitectl("tenant create initech --quota gpu-8=4").await;
+    let reader = PageReader::start(0).await;
+    reader.desk.printed("tenant create acme").await;
+    reader.desk.printed("tenant create initech --quota gpu-8=4").await;
     for page in PAGES {
         let entry = page.split(['/', '?']).next().unwrap();
-        desk.says(page, &format!("<a href=\"/{entry}\" aria-current=\"page\">")).await;
+        reader.says(page, &format!("<a href=\"/{entry}\" aria-current=\"page\">")).await;
     }
-    desk.says("fleet", ">unlimited<").await;
-    desk.says("tenants?name=ACME", ">unlimited<").await;
-    desk.says("tenants?name=initech", "0 of 4 gpu-8").await;
-    desk.says("leases", "[management_dhcp]").await;
+    reader.says("fleet", ">unlimited<").await;
+    reader.says("tenants?name=ACME", ">unlimited<").await;
+    reader.says("tenants?name=initech", "0 of 4 gpu-8").await;
+    reader.says("leases", "[management_dhcp]").await;
     for page in ["wipes?from=x", "held-hosts?from=x", "arrivals?from=x", "tenants?sort=x"] {
-        assert_eq!(desk.get(page).await.0, 400, "{page}");
+        assert_eq!(reader.get(page).await.0, 400, "{page}");
     }
-    desk.daemon.stop().await;
+    reader.desk.controller.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_hosts_page_leads_with_what_is_wrong() {
-    let desk = Desk::start(2).await;
-    desk.report_all(2).await;
-    desk.report(2, 0, false).await;
+    let reader = PageReader::start(2).await;
+    reader.report_all(2).await;
+    reader.report(2, 0, false).await;
     let in_order =
         ["What is wrong", "BgpPeeringTor</a>", "not healthy", "<h2>Host</h2>", "<summary><strong>DPU host-2-dpu1"];
     eventually("the unhealthy DPU to lead, and the other to be folded", async || {
-        let page = desk.get("hosts/host-2").await.1;
+        let page = reader.get("hosts/host-2").await.1;
         let places = in_order.map(|words| page.find(words));
         !places.contains(&None) && places.is_sorted()
     })
     .await;
-    desk.says("hosts/host-2", "<strong>Hardware</strong> <span class=\"muted\">not reported").await;
-    desk.says("hosts", "\"GPUs\" class=\"number\"><span class=\"muted\">unknown").await;
-    desk.says("hosts", "\"Power\"><span class=\"muted\">unknown").await;
+    reader.says("hosts/host-2", "<strong>Hardware</strong> <span class=\"muted\">not reported").await;
+    reader.says("hosts", "\"GPUs\" class=\"number\"><span class=\"muted\">unknown").await;
+    reader.says("hosts", "\"Power\"><span class=\"muted\">unknown").await;
 
     for target in ["host-1", "--rack=r0"] {
-        desk.sitectl(&format!("host cordon {target}")).await;
-        desk.says("hosts/host-1", &format!("<code>sitectl host uncordon {target}</code>")).await;
-        desk.sitectl(&format!("host uncordon {target}")).await;
+        reader.desk.printed(&format!("host cordon {target}")).await;
+        reader.says("hosts/host-1", &format!("<code>sitectl host uncordon {target}</code>")).await;
+        reader.desk.printed(&format!("host uncordon {target}")).await;
     }
-    eventually("the host to be fine", async || !desk.get("hosts/host-1").await.1.contains("What is wrong")).await;
-    desk.daemon.stop().await;
+    eventually("the host to be fine", async || !reader.get("hosts/host-1").await.1.contains("What is wrong")).await;
+    reader.desk.controller.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_held_host_is_listed_with_its_remedy() {
-    let desk = Desk::start_with(0, |config| config.new_site = false).await;
+    let reader = PageReader::start_with(0, |config| config.new_site = false).await;
     let bmc = testbed::VendorBmc::start("generic").await.unwrap();
     let id = crate::support::host(9);
-    desk.sitectl(&format!("host create host-9 --machine-id {id} --bmc-url {}", bmc.url())).await;
-    eventually("the host to be held", async || desk.json("fleet").await["held_hosts"] == 1).await;
-    desk.says("fleet", "Interlocks hold 1 host").await;
-    desk.says("held-hosts", "<code>sitectl interlock pass host-9 database</code>").await;
-    desk.says("hosts/host-9", "The interlock <code>database</code> has stopped this host.").await;
+    reader.desk.printed(&format!("host create host-9 --machine-id {id} --bmc-url {}", bmc.url())).await;
+    eventually("the host to be held", async || reader.json("fleet").await["held_hosts"] == 1).await;
+    reader.says("fleet", "Interlocks hold 1 host").await;
+    reader.says("held-hosts", "<code>sitectl interlock pass host-9 database</code>").await;
+    reader.says("hosts/host-9", "The interlock <code>database</code> has stopped this host.").await;
 
     // The host may have a tenant, so its page has not tried its BMC either.
-    let machine = desk.json("hosts/host-9").await["machine"].take();
+    let machine = reader.json("hosts/host-9").await["machine"].take();
     assert!(machine["power"] == "" && machine["bmc_fault"] == "", "{machine}");
-    desk.daemon.stop().await;
+    reader.desk.controller.stop().await;
 }

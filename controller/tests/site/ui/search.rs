@@ -2,13 +2,13 @@
 
 use serde_json::json;
 
-use super::Desk;
+use super::PageReader;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_search_box_opens_one_host_and_lists_several() {
-    let desk = Desk::eventful().await;
+    let reader = PageReader::eventful().await;
     for (query, host) in [("+HOST-2-DPU1+", "host-2"), ("10.20.0.2%2F24", "host-1"), ("Web", "host-1")] {
-        let response = desk.client.get(format!("{}/search?query={query}", desk.page)).send().await.unwrap();
+        let response = reader.client.get(format!("{}/search?query={query}", reader.page)).send().await.unwrap();
         assert_eq!(response.status().as_u16(), 303, "{query}");
         assert_eq!(response.headers()["location"].to_str().unwrap(), format!("/hosts/{host}"), "{query}");
     }
@@ -21,10 +21,10 @@ async fn the_search_box_opens_one_host_and_lists_several() {
         ("hosts/10.20.0.2", 200, "<h1>host-1"),
         ("hosts/ost-3", 404, "There is no host `ost-3`."),
     ] {
-        let (seen, text) = desk.get(page).await;
+        let (seen, text) = reader.get(page).await;
         assert!(seen == status && text.contains(words), "{page}: {seen} without {words}: {text}");
     }
-    let found = desk.json("search?query=10.20.0.2").await;
+    let found = reader.json("search?query=10.20.0.2").await;
     assert_eq!((&found["host"], &found["matches"][0]["vpc"]), (&json!("host-1"), &json!("blue")));
-    desk.daemon.stop().await;
+    reader.desk.controller.stop().await;
 }
