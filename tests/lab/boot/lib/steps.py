@@ -73,10 +73,11 @@ def ready(watch: Watch) -> None:
 
 def bios(watch: Watch) -> None:
     """the catalogue gets a newer BIOS; the host boots with it, and waits until its bundle is approved"""
+    # The new controller can restart the host before it first answers the lab.
+    before = machine.boots()
     site.SETTINGS.write_text(site.SETTINGS.read_text().replace("# catalogue =", "catalogue ="))
     site.CONTROLLER.kill()
     start_controller(watch)
-    before = machine.boots()
     watch.until("it is withheld while it boots", lambda: "FirmwareUnproven" in watch.host.get("withheld", ""))
     watch.until("its boot is measured", lambda: watch.state in ("Measuring/PendingBundle", "Failed"))
     verdict = show(SERVICES, f"sitectl host attestation {HOST}")
@@ -120,8 +121,8 @@ def install(watch: Watch) -> None:
     """the server is repaired and the tenant tries again; the power fails during the installation"""
     SERVED.unlink()
     SERVED.symlink_to(images.TENANT)
-    show(SERVICES, "sitectl instance reboot web --reinstall")
     with machine.paused_when(lambda: machine.disk_used() > 32 * MIB) as is_paused:
+        show(SERVICES, "sitectl instance reboot web --reinstall")
         watch.until("the image is being written", is_paused)
         machine.power("off")
     written = machine.disk_used()
