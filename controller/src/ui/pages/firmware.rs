@@ -2,6 +2,7 @@
 
 use maud::{Markup, html};
 use proto::site::{FirmwareVersion, FirmwareVersions};
+use rules::{Purpose, Purposes};
 use types::Timestamp;
 
 use crate::{
@@ -44,11 +45,13 @@ impl View for FirmwareVersions {
                 }
             }
         };
+        // Runbooks have the shipped names, whatever the site's rules call an alert.
+        let proof_runbook = runbook(Purposes::default().name_to_raise(Purpose::UnprovenFirmware));
         let heads = ["Model", "Component", "Installed", "Wanted", "Hosts", "State"];
         html! {
             section {
                 (table(&heads, self.versions.iter().map(row), "No versions are known. They need a catalogue and [firmware_updates]."))
-                @for proof in &self.awaited_proofs { p { (clipped(proof, 400)) " " (runbook("FirmwareUnproven")) } }
+                @for proof in &self.awaited_proofs { p { (clipped(proof, 400)) " " (proof_runbook) } }
                 @if self.unread > 0 { p { "Hosts that are not compared: " (self.unread) } }
                 @for fault in &self.faults { p.muted { (clipped(fault, 400)) } }
             }
