@@ -109,3 +109,21 @@ async fn renamed_states_take_hosts_over_and_count_against_the_limit_of_updates()
     }
     assert_eq!(site.packs.rules().hosts_updating(&site.store.cached().await.unwrap()), 1);
 }
+
+#[tokio::test]
+async fn a_host_with_unproven_firmware_is_withheld_under_the_name_that_the_pack_gives() {
+    let site = ManagedSite::start(1, "Ready").await;
+    let record = site.record(1).await;
+    let mut snapshot = app::facts::snapshot(&record, &bare_site(), Timestamp::now());
+    snapshot.updates.unproven = true;
+    let states = r#"initial("Ready");
+        state("Ready").no_sla().go("Rented").when(|h| h.instance.present).wait("Idle");
+        state("Rented").terminal().no_sla().wait("Rented");"#;
+    for (lines, name) in
+        [("", "FirmwareUnproven"), (r#"probe("Fresh"); purpose("unproven_firmware", "Fresh");"#, "Fresh")]
+    {
+        let file = controller::store::PackFile { path: "a.rhai".into(), text: format!("{states}{lines}") };
+        let rules = app::load_pack_files(vec![file]).unwrap();
+        assert_eq!(app::rule_packs::unallocatable(&rules, &record, &snapshot).unwrap().cause(), name);
+    }
+}

@@ -158,6 +158,30 @@ async fn no_tenant_gets_a_host_whose_burn_in_is_open_although_its_step_is_gone()
     site.create_instance(1, &vpc).await;
 }
 
+/// Returns the hosts for which a dry run says that these rules change whether they can be allocated.
+async fn newly_offered_or_withheld(site: &ManagedSite, files: Vec<PackFile>) -> Vec<String> {
+    let verdict = site.packs.apply(Proposal { files, dry_run: true, ..Proposal::default() }).await.unwrap();
+    assert_eq!(verdict.faults, [""; 0]);
+    let changes = verdict.changes.into_iter().filter(|change| change.aspect == app::rule_packs::Aspect::Allocatable);
+    changes.map(|change| change.host).collect()
+}
+
+#[tokio::test]
+async fn a_dry_run_offers_no_host_on_which_a_service_may_be_at_work() {
+    let site = site_with(example("burn_in")).await;
+    label(&site, "burn_in", "yes").await;
+    assert_waits(&site, "being burnt in").await;
+    assert_eq!(newly_offered_or_withheld(&site, example("ticket")).await, ["host-1"]);
+
+    take_order(&site).await;
+    assert_eq!(newly_offered_or_withheld(&site, example("ticket")).await, [""; 0]);
+
+    // The move withdraws the order, while its lease goes on.
+    site.put_in_state(&host(1), "Ready").await;
+    assert_eq!(orders(&site).await, [""; 0]);
+    assert_eq!(newly_offered_or_withheld(&site, example("ticket")).await, [""; 0]);
+}
+
 #[tokio::test]
 async fn a_step_does_not_pass_at_its_limit_while_its_destroying_order_is_open() {
     let mut files = edited("approval", ".within(hours(4))", ".destroys()");
