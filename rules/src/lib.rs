@@ -28,7 +28,7 @@ pub use ir::{
     purpose::{Purpose, PurposeKind},
     purposes::Purposes,
     signature::{ArgumentType, Impact, KnownAction, KnownArgument},
-    site::{SHIPPED_DIR, SITE_ORDERS, STEP_RECORDS, extended_release, is_step_progress},
+    site::{SHIPPED_DIR, SITE_ORDERS, STEP_RECORDS, extended_release, is_step_progress, stated_release},
     snapshot::{
         ActionRecord, ActionStatus, Answer, Area, Attestation, Bmc, CauseNow, Consent, Credentials, Decommission,
         DpfPhase, Dpu, DpuHealth, Fact, FactId, FactType, Failure, Firmware, Hardware, HardwareHealth, HealthAlert,

@@ -22,6 +22,7 @@ mod no_effect;
 mod pack;
 mod proofs;
 mod purposes;
+mod reservations;
 mod site_directory;
 mod small;
 mod unknown;

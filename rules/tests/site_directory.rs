@@ -43,6 +43,8 @@ fn what_could_pass_over_a_guard_or_would_never_apply_is_refused() {
         (r#"state("Mine").no_sla().go("Ready");"#.to_owned(), "cannot declare `state`"),
         (r#"gate("no_blocking_health", |h| h.instance.present).waits("a");"#.to_owned(), "cannot declare `gate`"),
         (r#"boots("disk", |h| h.instance.present);"#.to_owned(), "cannot declare `boots`"),
+        (r#"based_on("0.7.0");"#.to_owned(), "cannot declare `based_on`"),
+        ("enforces_reservations();".to_owned(), "cannot declare `enforces_reservations`"),
         (r#"timeout("infiniband_detach_wait", seconds(1));"#.to_owned(), "a shipped guard reads"),
         (r#"timeout("image_boot_wiat", minutes(1));"#.to_owned(), "image_boot_wait"),
         (r#"site_step("a").at("on_failure").count("boot_repairs");"#.to_owned(), "no lasting counter"),

@@ -47,6 +47,9 @@ pub struct Pack {
     pub(crate) timeouts: BTreeMap<Arc<str>, i64>,
     pub(crate) limits: BTreeMap<Arc<str>, i64>,
     pub(crate) site: SiteParts,
+    /// The release that the pack states, with the place of that line.
+    pub(crate) based_on: Option<(Arc<str>, Place)>,
+    pub(crate) enforces_reservations: bool,
 }
 
 /// The kind of a state.
@@ -188,6 +191,26 @@ impl Pack {
     #[must_use]
     pub fn hash(&self) -> &str {
         &self.hash
+    }
+
+    /// Returns the release that the pack states with `based_on`, and the place of that line. A site's directory has the
+    /// line of the shipped pack that it extends. Packs from before 0.7.0 have none.
+    #[must_use]
+    pub fn based_on(&self) -> Option<(&str, &Place)> {
+        self.based_on.as_ref().map(|(release, place)| (&**release, place))
+    }
+
+    /// True if the controller has to refuse a host with the label `reserved` to other tenants. A site whose pack does not
+    /// say so may use the label for something else.
+    #[must_use]
+    pub fn enforces_reservations(&self) -> bool {
+        self.enforces_reservations
+    }
+
+    /// True if this file of the pack declares an invariant of this name.
+    #[must_use]
+    pub fn has_invariant_in(&self, file: &str, name: &str) -> bool {
+        self.invariants.iter().any(|invariant| *invariant.name == *name && *invariant.place.file == *file)
     }
 
     /// The state in which new hosts start.

@@ -103,8 +103,20 @@ pub(crate) struct SiteParts {
 /// The line has to be found before any file can run, so it counts only at the beginning of a line.
 #[must_use]
 pub fn extended_release(text: &str) -> Option<&str> {
+    release_after("extends", text)
+}
+
+/// Returns the release that a rule file of a whole pack states with a line such as `based_on("0.7.0");`.
+///
+/// An upgrade reads the line in packs that do not load, so it counts only at the beginning of a line.
+#[must_use]
+pub fn stated_release(text: &str) -> Option<&str> {
+    release_after("based_on", text)
+}
+
+fn release_after<'a>(verb: &str, text: &'a str) -> Option<&'a str> {
     text.trim_start_matches('\u{feff}').lines().find_map(|line| {
-        let arguments = line.trim_start().strip_prefix("extends")?.trim_start().strip_prefix('(')?;
+        let arguments = line.trim_start().strip_prefix(verb)?.trim_start().strip_prefix('(')?;
         let (release, _) = arguments.trim_start().strip_prefix('"')?.split_once('"')?;
         Some(release)
     })

@@ -102,6 +102,8 @@ fn refuse_whole_pack_verbs(site: &Declarations, diagnostics: &mut Diagnostics) {
         ("purpose", places(&site.purposes)),
         ("failure_cause", places(&site.causes)),
         ("initial", places(&site.initial)),
+        ("based_on", places(&site.based_on)),
+        ("enforces_reservations", site.enforces_reservations.iter().collect()),
         ("place", places(&site.places)),
         ("callable", places(&site.callable)),
         ("replaceable", places(&site.replaceable)),

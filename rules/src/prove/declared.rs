@@ -63,6 +63,11 @@ pub(super) fn declared_changes(old: &Pack, new: &Pack) -> BTreeMap<&'static str,
     if pins(old) != pins(new) {
         all.insert("keeps automatic updates from other hosts", Vec::new());
     }
+    match (old.enforces_reservations, new.enforces_reservations) {
+        (true, false) => drop(all.insert("no longer has the controller enforce reservations", Vec::new())),
+        (false, true) => drop(all.insert("has the controller enforce reservations", Vec::new())),
+        _ => {}
+    }
     let mut of_alerts = Purpose::all().filter(|purpose| purpose.kind() != PurposeKind::State);
     if of_alerts.any(|purpose| old.purposes.patterns(purpose).ne(new.purposes.patterns(purpose))) {
         all.insert("gives probes or classifications other purposes", Vec::new());

@@ -79,7 +79,7 @@ pub(super) fn availability(
         return Availability::Busy(unreadable.describe());
     }
     let blocker = blocker(rules, &snapshot, allow_unhealthy);
-    let is_reserved = is_reserved_against(host, tenant) && knows_reservations(rules);
+    let is_reserved = is_reserved_against(host, tenant) && rules.enforces_reservations();
     match (by_decisions(rules, snapshot, tenant, allow_unhealthy, PutOff::of(host)), blocker) {
         (Availability::Free, _) if is_reserved => Availability::Unallocatable(Blocker::Rules(RESERVED.to_owned())),
         (Availability::Free, Some(blocker)) => Availability::Unallocatable(blocker),
@@ -92,11 +92,6 @@ pub(super) fn availability(
 pub(crate) fn is_reserved_against(host: &HostRecord, tenant: &str) -> bool {
     let reserved_for = host.host.value_of("reserved").unwrap_or_default();
     !tenant.is_empty() && !reserved_for.is_empty() && reserved_for != tenant
-}
-
-/// False for rules from before the label `reserved` had a meaning. Their site may use it for something else.
-fn knows_reservations(rules: &RuleSet) -> bool {
-    rules.sources().values().any(|text| text.contains("reserved_for"))
 }
 
 /// Why a host that is free cannot be allocated. This runs with each decision, so it asks the rules for their decisions

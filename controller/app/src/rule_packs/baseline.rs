@@ -71,8 +71,10 @@ impl<'a> Inheritance<'a> {
         proof.sites.iter().filter(|site| known.iter().all(|former| former.key != site.key)).collect()
     }
 
+    /// A pack that states its release is from 0.7.0 or later, so no release has started it with its harms.
     fn keeps_all_harms(&self) -> bool {
         matches!(self.baseline, Baseline::FirstStart)
+            && self.rules.based_on().is_none()
             && ShippedPack::origin_of_rules(self.rules).is_none_or(ShippedPack::predates_proofs_of_harms)
     }
 
@@ -104,18 +106,18 @@ impl<'a> Inheritance<'a> {
         let shipped = ShippedPack::current().scripts().into_iter().find(|file| file.path == INVARIANTS)?;
         let path = if pack.is_layered() { format!("{SHIPPED_DIR}{INVARIANTS}") } else { INVARIANTS.to_owned() };
         let is_current = pack.sources().get(path.as_str()).is_some_and(|text| **text == *shipped.text);
-        if is_current || !shipped.text.contains(&format!("never(\"{}\")", proof.never)) {
+        if is_current {
             return None;
         }
         let mut files =
             BTreeMap::from_iter(pack.sources().iter().map(|(path, text)| (path.to_string(), text.to_string())));
-        files.insert(path, shipped.text);
+        files.insert(path.clone(), shipped.text);
         let options = LoadOptions {
             timeouts: pack.timeouts().map(|(name, seconds)| (name.to_owned(), seconds)).collect(),
             limits: pack.limits().map(|(name, limit)| (name.to_owned(), limit)).collect(),
             known_actions: None,
         };
-        rules::load_files(files, &options).ok()
+        rules::load_files(files, &options).ok().filter(|pack| pack.has_invariant_in(&path, &proof.never))
     }
 
     /// Returns the baseline's verdicts on the invariants with the same name.

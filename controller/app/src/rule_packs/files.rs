@@ -7,7 +7,7 @@ use rules::{LoadError, LoadOptions, RuleSet, read_pack_files};
 use sha2::{Digest as _, Sha256};
 use store::PackFile;
 
-use super::{draw::draw_faults, layers::with_shipped_layer, test_run::TestRun};
+use super::{draw::draw_faults, layers::with_shipped_layer, shipped::check_stated_release, test_run::TestRun};
 use crate::act;
 
 /// A rule pack cannot be read.
@@ -54,7 +54,9 @@ pub(super) fn compile(files: &[PackFile], options: &LoadOptions) -> Result<RuleS
 
 fn load(files: Vec<PackFile>, options: &LoadOptions) -> Result<RuleSet, LoadError> {
     let scripts = with_shipped_layer(files)?.into_iter().filter(|file| file.path.ends_with(".rhai"));
-    rules::load_files(scripts.map(|file| (file.path, file.text)), options)
+    let rules = rules::load_files(scripts.map(|file| (file.path, file.text)), options)?;
+    check_stated_release(&rules)?;
+    Ok(rules)
 }
 
 /// Runs the tests of a pack that was `loaded` with these `options`, and returns the failures. The tests use the pack's own

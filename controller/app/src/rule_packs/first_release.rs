@@ -7,7 +7,7 @@
 use rules::{HardwareHealth, Reported, Site};
 use store::PackFile;
 
-use super::shipped::{ShippedPack, is_script};
+use super::{paths::is_script, shipped::ShippedPack};
 
 const RELEASE: &str = "3892588";
 const NEXT_RELEASE: &str = "4a98ad9f";

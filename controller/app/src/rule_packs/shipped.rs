@@ -1,15 +1,18 @@
 //! The rule packs that are built in: today's shipped one, and that of each release. A site's directory names the one that
-//! it extends. A whole pack is an edited copy of one of them, and does not say of which.
+//! it extends. A whole pack is an edited copy of one of them, and states of which in its `based_on` line. For a
+//! pack without that line, as all from before 0.7.0 are, the release is guessed.
 
 use std::collections::BTreeSet;
 
 use include_dir::{Dir, include_dir};
-use rules::{RuleSet, extended_release};
+use rules::{Diagnostic, LoadError, RuleSet, extended_release};
 use store::PackFile;
 
 use super::{
     meanings::{kept_meanings, with_former_meanings},
-    merge::{FileMerge, merge_packs, texts_after},
+    merge::{FileMerge, MergeOutcome, merge_packs, texts_after},
+    paths::is_script,
+    release_line::{RELEASE_FILE, stated_releases, with_release},
 };
 
 static CURRENT: Dir<'_> = include_dir!("$CARGO_MANIFEST_DIR/../../rules/managed_host");
@@ -52,14 +55,31 @@ impl ShippedPack {
         Self::released().find(|pack| pack.release() == Some(commit))
     }
 
-    /// The shipped pack that `files` differ least from. `None` if they have less than a quarter of its rules' lines.
-    #[must_use]
-    pub fn origin_of(files: &[PackFile]) -> Option<Self> {
-        Self::nearest(files, Self::files)
+    /// Returns the pack of a release that a `based_on` line can name, which is one that has such a line itself.
+    ///
+    /// Earlier releases tolerated more, so a pack must not be able to claim one of them as its baseline.
+    pub(super) fn of_stated_release(name: &str) -> Option<Self> {
+        Self::of_release(name).filter(|pack| stated_releases(&pack.scripts()).contains(name))
     }
 
-    /// Returns the shipped pack that loaded rules differ least from, regardless of tests.
+    /// Returns the shipped pack that `files` state as their release, or `None` if that is unknown or they state several.
+    ///
+    /// If they state none, it is the pack that they differ least from, or `None` if they have less than a quarter of its
+    /// rules' lines.
+    #[must_use]
+    pub fn origin_of(files: &[PackFile]) -> Option<Self> {
+        match Vec::from_iter(stated_releases(files)).as_slice() {
+            [] => Self::nearest(files, Self::files),
+            [release] => Self::of_stated_release(release),
+            _ => None,
+        }
+    }
+
+    /// Returns the shipped pack that loaded rules state, or else the one that they differ least from, regardless of tests.
     pub(super) fn origin_of_rules(rules: &RuleSet) -> Option<Self> {
+        if let Some((release, _)) = rules.based_on() {
+            return Self::of_stated_release(release);
+        }
         let files =
             rules.sources().iter().map(|(path, text)| PackFile { path: path.to_string(), text: text.to_string() });
         Self::nearest(&files.collect::<Vec<_>>(), Self::scripts)
@@ -115,17 +135,32 @@ impl ShippedPack {
     }
 
     /// Merges the changes from this pack to the current one into an edited copy of it. A function that is offered to
-    /// the site's own lines keeps its meaning if they use it.
+    /// the site's own lines keeps its meaning if they use it. The copy then states the current release.
     #[must_use]
     pub fn upgrade(self, own: &[PackFile]) -> Vec<FileMerge> {
-        let base = self.files();
-        let current = Self::current().files();
+        let mut base = self.files();
+        let mut current = Self::current().files();
+        // The release's line is written and not merged, because a site may have moved, changed or deleted it.
+        base.retain(|file| file.path != RELEASE_FILE);
+        let release_text: String =
+            current.extract_if(.., |file| file.path == RELEASE_FILE).map(|file| file.text).collect();
+        let restated = with_release(own, Self::CURRENT_RELEASE, &release_text);
+
         // Only a merge tells the site's uses of a function from those of shipped lines that go away.
-        let trial = merge_packs(&base, own, &current);
-        let mut texts = texts_after(own, &trial);
+        let trial = merge_packs(&base, &restated, &current);
+        let mut texts = texts_after(&restated, &trial);
         texts.retain(|path, _| is_script(path));
         let scripts: Vec<&str> = texts.into_values().collect();
-        merge_packs(&base, own, &with_former_meanings(&base, current, &scripts))
+        let mut merges = merge_packs(&base, &restated, &with_former_meanings(&base, current, &scripts));
+
+        for file in restated.into_iter().filter(|file| !own.contains(file)) {
+            let has_text = |merge: &FileMerge| merge.path == file.path && merge.outcome != MergeOutcome::KeptEdited;
+            if !merges.iter().any(has_text) {
+                merges.push(FileMerge { path: file.path, outcome: MergeOutcome::Merged(file.text) });
+            }
+        }
+        merges.sort_by(|one, other| one.path.cmp(&other.path));
+        merges
     }
 
     /// Returns the offered functions that an upgraded copy of this pack still defines as this pack does, unlike the
@@ -141,6 +176,25 @@ impl ShippedPack {
 pub fn extension_of(files: &[PackFile]) -> Option<(&PackFile, &str)> {
     let scripts = files.iter().filter(|file| is_script(&file.path));
     scripts.into_iter().find_map(|file| Some((file, extended_release(&file.text)?)))
+}
+
+/// Refuses rules that state a release which no pack can be based on.
+pub(super) fn check_stated_release(rules: &RuleSet) -> Result<(), LoadError> {
+    let Some((release, place)) = rules.based_on() else { return Ok(()) };
+    if ShippedPack::of_stated_release(release).is_some() {
+        return Ok(());
+    }
+    let name = types::excerpt(release);
+    let (message, hint) = if ShippedPack::of_release(release).is_some() {
+        let hint = format!("remove the line, or run `sitectl rules upgrade DIR --from {name}`");
+        (format!("a pack of release `{name}` cannot state its release"), hint)
+    } else {
+        let hint =
+            format!("it is of release {}: correct the line, or upgrade the program", ShippedPack::CURRENT_RELEASE);
+        (format!("this program does not have the rules of release `{name}`"), hint)
+    };
+    let fault = Diagnostic { place: place.clone(), check: "based-on", message, hint };
+    Err(LoadError { diagnostics: vec![fault], sources: rules.sources().clone() })
 }
 
 /// Says which corrections of the shipped rules a pack lacks, if any.
@@ -169,10 +223,6 @@ pub fn missing_corrections(files: &[PackFile]) -> Option<String> {
     ))
 }
 
-pub(super) fn is_script(path: &str) -> bool {
-    path.ends_with(".rhai")
-}
-
 /// Regardless of their file, so that moved lines do not count as changed.
 fn lines<'a>(files: impl Iterator<Item = &'a PackFile>) -> BTreeSet<&'a str> {
     files.flat_map(|file| file.text.lines()).map(str::trim).collect()
@@ -193,6 +243,11 @@ mod tests {
     fn the_current_pack_is_the_directory_of_the_repository() {
         let dir = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("../../rules/managed_host");
         assert_eq!(ShippedPack::current().files(), super::super::files::read_pack_dir(&dir).unwrap());
+    }
+
+    #[test]
+    fn the_current_pack_states_the_release_of_this_build() {
+        assert_eq!(stated_releases(&ShippedPack::current().files()), BTreeSet::from([ShippedPack::CURRENT_RELEASE]));
     }
 
     #[test]

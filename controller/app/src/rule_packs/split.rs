@@ -5,11 +5,8 @@ use serde_yaml::Value;
 use store::PackFile;
 
 use super::{
-    consequences::consequences_with_example,
-    files::load_pack_files,
-    proofs::compare_packs,
-    shipped::{ShippedPack, is_script},
-    test_run::head_and_cases,
+    consequences::consequences_with_example, files::load_pack_files, paths::is_script, proofs::compare_packs,
+    shipped::ShippedPack, test_run::head_and_cases,
 };
 
 /// The file that gets the `extends` line, and what the site has written into shipped files.

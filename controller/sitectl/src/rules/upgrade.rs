@@ -22,7 +22,7 @@ use crate::{failure::Failure, output::Format};
 pub(crate) struct Upgrade {
     /// Directory of the pack
     dir: PathBuf,
-    /// Release whose shipped rules the pack is based on, such as 0.3.0 [default: the closest match]
+    /// Release whose shipped rules the pack is based on, such as 0.3.0 [default: its `based_on` line, or else the closest match]
     #[arg(long, value_name = "RELEASE")]
     from: Option<String>,
     /// Turns a whole pack into a site's directory, or names the edits that prevent that
@@ -149,10 +149,13 @@ impl Upgrade {
                 .ok_or_else(|| Failure::Usage(format!("--from: there is no release `{name}`; known are {releases}"))),
             None => ShippedPack::origin_of(own).ok_or_else(|| {
                 let dir = self.dir.display();
-                Failure::Refused(format!(
-                    "{dir} has little in common with the shipped rules: if it was made from them, name the release \
-                     with --from ({releases})"
-                ))
+                let is_stated = own.iter().any(|file| rules::stated_release(&file.text).is_some());
+                let why = if is_stated {
+                    "states several releases with `based_on`, or one that this sitectl cannot take from that line:"
+                } else {
+                    "has little in common with the shipped rules: if it was made from them,"
+                };
+                Failure::Refused(format!("{dir} {why} name the release with --from ({releases})"))
             }),
         }
     }
@@ -169,7 +172,8 @@ impl Upgrade {
                 (false, true) => format!("{dir} would have only the site's files, and extend release {release}"),
                 (false, false) => format!("{dir} has only the site's files, and now extends release {release}"),
             }),
-            Some(release) if !is_up_to_date => {
+            from if !is_up_to_date => {
+                let release = from.unwrap_or(release);
                 let verb = if self.dry_run { "would change" } else { "changed" };
                 let count = report.changed.len();
                 lines.push(report.diff.clone());

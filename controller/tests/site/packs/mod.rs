@@ -6,6 +6,7 @@ mod canary;
 mod editor;
 mod harms;
 mod pulled;
+mod release_line;
 mod replay;
 mod site_directory;
 mod tools;

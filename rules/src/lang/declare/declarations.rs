@@ -282,6 +282,10 @@ pub(crate) struct Declarations {
     pub(crate) replaceable: Vec<Use>,
     /// The releases that `extends` lines name.
     pub(crate) extends: Vec<Use>,
+    /// The releases that `based_on` lines name.
+    pub(crate) based_on: Vec<Use>,
+    /// The places of the `enforces_reservations` lines.
+    pub(crate) enforces_reservations: Vec<Place>,
     pub(crate) site_steps: Vec<Named<StepDecl>>,
     /// The `withhold` lines, by their reasons.
     pub(crate) withholdings: Vec<Named<GuardDecl>>,

@@ -7,6 +7,7 @@ mod declarations;
 mod invariants;
 mod names;
 mod places;
+mod release;
 mod reports;
 mod site;
 mod states;
@@ -31,5 +32,6 @@ impl Collector {
         invariants::register(self, engine);
         places::register(self, engine);
         site::register(self, engine);
+        release::register(self, engine);
     }
 }

@@ -18,10 +18,12 @@ use crate::{
 };
 
 /// Released packs were free to give these names to functions, and guards cannot call these verbs.
-const LATER_VERBS: [&str; 23] = [
+const LATER_VERBS: [&str; 25] = [
     "asks_for",
     "at",
+    "based_on",
     "callable",
+    "enforces_reservations",
     "example",
     "extends",
     "lacks",

@@ -8,6 +8,7 @@ mod invariants;
 mod modifiers;
 mod prefixes;
 mod purposes;
+mod release;
 mod reports;
 mod resolved;
 mod resolver;
@@ -117,6 +118,8 @@ pub(crate) fn resolve(input: Input, options: &LoadOptions, diagnostics: &mut Dia
         timeouts: resolver.names.timeouts.clone(),
         limits: resolver.names.limits.clone(),
         site: SiteParts::default(),
+        based_on: resolver.based_on(&declarations),
+        enforces_reservations: resolver.enforces_reservations(&declarations),
     };
     resolver.site_parts(&declarations, &mut rules);
     for timeout in &declarations.timeouts {

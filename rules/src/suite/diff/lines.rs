@@ -52,7 +52,7 @@ impl fmt::Display for Line {
 type Describe = fn(&Pack) -> Declared;
 
 /// All kinds of declarations but states and invariants.
-pub(super) const OTHERS: [(&str, Describe); 24] = [
+pub(super) const OTHERS: [(&str, Describe); 25] = [
     ("step", |pack| {
         grouped(pack.site.steps.iter().flat_map(|step| step.summary.iter().map(|line| (&step.name, Line::text(line)))))
     }),
@@ -85,6 +85,7 @@ pub(super) const OTHERS: [(&str, Describe); 24] = [
     ("console", |pack| grouped(pack.views.consoles.iter().map(|(used, guard)| (used.name(), when(&guard.text))))),
     ("InfiniBand", |pack| grouped(pack.views.infiniband_members.iter().map(|guard| ("member", when(&guard.text))))),
     ("firmware", |pack| grouped(pack.views.pins.iter().map(|guard| ("pinned", when(&guard.text))))),
+    ("enforcement of", |pack| names(pack.enforces_reservations.then_some("reservations").into_iter())),
     ("what alerts prevent:", |pack| {
         grouped(pack.views.prevents.iter().map(|(what, class)| (what.name(), Line::text(format!("by {class}")))))
     }),

@@ -364,7 +364,7 @@ impl Operations {
             Availability::Free | Availability::Unallocatable(Blocker::NoPrimaryDpu) => {
                 if crate::rule_packs::is_reserved_against(record, tenant.as_str()) {
                     let host = &record.host.name;
-                    tracing::warn!(%host, "the label `reserved` names another tenant, but the rules predate it: upgrade them");
+                    tracing::warn!(%host, "the label `reserved` names another tenant, but the rules lack `enforces_reservations()`");
                 }
                 None
             }

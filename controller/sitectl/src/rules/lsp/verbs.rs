@@ -11,6 +11,8 @@ pub(super) fn name(form: &str) -> &str {
 /// Words that begin a statement or an expression.
 pub(super) const ALONE: Vocabulary = &[
     ("extends(\"0.7.0\")", "The release whose shipped rules a site's directory extends."),
+    ("based_on(\"0.7.0\")", "The release whose shipped rules a whole pack is a copy of. An upgrade writes it."),
+    ("enforces_reservations()", "Has the controller refuse a host with the label `reserved` to other tenants."),
     ("site_step(\"name\")", "A step of the site at one of the pack's places."),
     ("withhold(\"reason\", |h| …)", "Keeps hosts from tenants."),
     ("alert(\"Probe\", [\"Class\"], \"message\")", "An alert of the hosts for which its `when` holds."),
