@@ -10,7 +10,7 @@ use app::{
     ops::{OpError, check_length, invalid},
     rule_packs::{Availability, Blocker, unallocatable},
 };
-use fleet::{HostRecord, SiteCache};
+use fleet::{HostRecord, SiteCache, TenantName};
 use proto::site;
 use types::Timestamp;
 
@@ -24,7 +24,8 @@ pub(crate) struct HostFilter {
     name_prefix: String,
     state_prefix: String,
     selector: Selector,
-    tenant: String,
+    /// `None` lets the hosts of all tenants and the free ones pass.
+    tenant: Option<TenantName>,
     reason: String,
     alert: String,
     above_limit: bool,
@@ -40,7 +41,7 @@ impl HostFilter {
         record.host.name.starts_with(&self.name_prefix)
             && starts_with(record.life.state.as_str(), &self.state_prefix)
             && self.selector.matches(&record.host)
-            && (self.tenant.is_empty() || tenant == Some(&self.tenant))
+            && self.tenant.as_ref().is_none_or(|wanted| tenant.is_some_and(|tenant| wanted.is(tenant)))
             && !(self.not_allocatable && tenant.is_some())
     }
 }
@@ -68,7 +69,7 @@ impl SiteService {
             name_prefix: request.name_prefix.trim().to_ascii_lowercase(),
             state_prefix: state.clone(),
             selector: request.selector.parse().map_err(|error| invalid("selector", error))?,
-            tenant: request.tenant.clone(),
+            tenant: TenantName::from_optional(&request.tenant),
             reason: request.reason.to_lowercase(),
             alert: request.alert.to_lowercase(),
             above_limit: request.above_limit,

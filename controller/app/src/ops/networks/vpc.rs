@@ -105,7 +105,7 @@ impl Operations {
         let cached = self.store.cached().await?;
         let is_new = cached_vpc(&cached.networks(), caller, &request.name).is_none();
         if is_new {
-            check_prefixes_of_tenant(&cached, caller, tenant.as_str(), prefixes.len())?;
+            check_prefixes_of_tenant(&cached, caller, &tenant, prefixes.len())?;
         }
         let (mut tx, cache) = self.begin_counting(caller).await?;
         let owner = self.admit_tenant(&mut tx, caller, tenant.as_str()).await?;
@@ -117,7 +117,7 @@ impl Operations {
             tx.confirm().await?;
             return Ok(earlier);
         }
-        check_prefixes_of_tenant(&cache, caller, tenant.as_str(), prefixes.len())?;
+        check_prefixes_of_tenant(&cache, caller, &tenant, prefixes.len())?;
         let being_deleted = prefixes_being_deleted(&cache, tenant);
         check_not_being_deleted(&prefixes, &being_deleted)?;
         let holder = Holder::vpc(&name, tenant.as_str(), virtualization);
@@ -322,9 +322,14 @@ fn check_not_being_deleted(wanted: &[IpNet], being_deleted: &[IpNet]) -> Result<
 }
 
 /// Refuses `more` prefixes, or at least one, for a tenant that would have too many.
-fn check_prefixes_of_tenant(cache: &SiteCache, caller: &Caller, tenant: &str, more: usize) -> Result<(), OpError> {
+fn check_prefixes_of_tenant(
+    cache: &SiteCache,
+    caller: &Caller,
+    tenant: &TenantName,
+    more: usize,
+) -> Result<(), OpError> {
     let has =
-        || cache.networks().vpcs().filter(|vpc| vpc.tenant == tenant).map(|vpc| vpc.prefixes.len()).sum::<usize>();
+        || cache.networks().vpcs().filter(|vpc| tenant.is(&vpc.tenant)).map(|vpc| vpc.prefixes.len()).sum::<usize>();
     caller.check_tenant_limit(|| has() + more.saturating_sub(1), MAX_OF_TENANT, "prefixes in its VPCs")
 }
 
@@ -343,8 +348,9 @@ pub(super) async fn check_may_grow(
             format!("has {} prefixes and segments already, of at most {MAX_PREFIXES}", vpc.prefixes.len()),
         ));
     }
-    check_prefixes_of_tenant(cache, caller, &vpc.tenant, more)?;
-    check_blocks(tx, caller, &TenantName::new(&vpc.tenant), &vpc.holder(), prefixes).await
+    let tenant = TenantName::new(&vpc.tenant);
+    check_prefixes_of_tenant(cache, caller, &tenant, more)?;
+    check_blocks(tx, caller, &tenant, &vpc.holder(), prefixes).await
 }
 
 pub(super) fn parse_dns(nameservers: &[String], domain: &str) -> Result<VpcDns, DetailedError> {

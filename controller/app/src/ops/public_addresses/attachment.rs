@@ -29,7 +29,7 @@ impl Operations {
         let is_repair = self.repairs_paused_site(caller)?;
         let (mut tx, cache) = self.changes(caller)?.begin_alone().await?;
         let mut public = find_address(&cache, caller, &request.tenant, &request.name)?;
-        let server = named_server(&cache, caller, &public.tenant, &request.server)?;
+        let server = named_server(&cache, caller, TenantName::new(&public.tenant), &request.server)?;
         if public_addresses(&tx.host_record(&server.host).await?).contains(&public.address) {
             tx.confirm().await?;
             return Ok(Viewer::new(self, &cache, caller).show(&public));
@@ -99,8 +99,13 @@ impl Operations {
 }
 
 /// Finds a server among those of the address's tenant, also for an operator.
-fn named_server(cache: &SiteCache, caller: &Caller, tenant: &str, id_or_name: &str) -> Result<Instance, DetailedError> {
-    match find_server(cache, caller, &TenantFilter::Only(TenantName::new(tenant)), id_or_name) {
+fn named_server(
+    cache: &SiteCache,
+    caller: &Caller,
+    tenant: TenantName,
+    id_or_name: &str,
+) -> Result<Instance, DetailedError> {
+    match find_server(cache, caller, &TenantFilter::Only(tenant), id_or_name) {
         Err(error) if matches!(error.error(), OpError::NotFound(_)) => {
             Err(invalid_field("server", error).because(Reason::UnknownName))
         }

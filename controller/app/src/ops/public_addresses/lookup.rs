@@ -40,9 +40,10 @@ impl Operations {
     ) -> Result<tenants::PublicAddresses, DetailedError> {
         caller.require(Permission::ReadBelongings)?;
         let cache = self.store.cached().await?;
-        let mut addresses = visible_addresses(&cache, caller, &request.tenant)?;
+        let asked = TenantFilter::from_request(&request.tenant);
+        let mut addresses = visible_addresses(&cache, caller, &asked)?;
         if !request.server.is_empty() {
-            let server = find_server(&cache, caller, &TenantFilter::from_request(&request.tenant), &request.server)?;
+            let server = find_server(&cache, caller, &asked, &request.server)?;
             addresses.retain(|public| public.instance == Some(server.id));
         }
         let page = Page::new("public addresses", &request.page_token, PAGE_SIZE.of(request.page_size));
@@ -58,8 +59,12 @@ impl Operations {
     }
 }
 
-fn visible_addresses(cache: &SiteCache, caller: &Caller, tenant: &str) -> Result<Vec<Arc<PublicAddress>>, OpError> {
-    match caller.narrow(&TenantFilter::from_request(tenant)) {
+fn visible_addresses(
+    cache: &SiteCache,
+    caller: &Caller,
+    asked: &TenantFilter,
+) -> Result<Vec<Arc<PublicAddress>>, OpError> {
+    match caller.narrow(asked) {
         None => Ok(Vec::new()),
         Some(TenantFilter::All) => Ok(cache.public_addresses.all()),
         Some(TenantFilter::Only(tenant)) => {
@@ -77,7 +82,7 @@ pub(super) fn find_address(
     name_or_address: &str,
 ) -> Result<PublicAddress, OpError> {
     let address = name_or_address.parse::<Ipv4Addr>().ok();
-    let mut matches = visible_addresses(cache, caller, tenant)?;
+    let mut matches = visible_addresses(cache, caller, &TenantFilter::from_request(tenant))?;
     matches.retain(|public| public.name == name_or_address || Some(public.address) == address);
     let describe = |public: &Arc<PublicAddress>| (public.address.to_string(), format!("of {}", public.tenant));
     match AmbiguousName::check(name_or_address, "public address", matches, describe)? {

@@ -6,7 +6,7 @@ use std::{
     sync::Arc,
 };
 
-use fleet::{Holding, PublicAddress, SiteCache, network::PublicPools};
+use fleet::{Holding, PublicAddress, SiteCache, TenantName, network::PublicPools};
 use proto::tenants;
 use store::{StoreError, Tx};
 use traffic::limits::MAX_LABEL;
@@ -37,10 +37,9 @@ impl Operations {
         let is_repair = self.repairs_paused_site(caller)?;
         let (mut tx, cache) = self.changes(caller)?.begin_alone().await?;
         check_tenant_exists(&cache, caller, &tenant)?;
-        let tenant = tenant.as_str();
         let servers = self.rollouts.servers();
         let pool = chosen_pool(&servers.public_pools, &request.pool)?;
-        let owned = cache.public_addresses.get(tenant);
+        let owned = cache.public_addresses.get(tenant.as_str());
         check_name_is_free(&owned, name)?;
         let waits_for_name = |public: &&Arc<PublicAddress>| {
             is_unnamed(public)
@@ -51,22 +50,22 @@ impl Operations {
             let mut public = PublicAddress::clone(unnamed);
             public.name.clone_from(name);
             tx.rename_public_address(&public).await?;
-            tx.describe_for(tenant, format!("named public address {} ({name}) of {tenant}", public.address));
+            tx.describe_for(tenant.as_str(), format!("named public address {} ({name}) of {tenant}", public.address));
             tx.commit().await?;
             return Ok(Viewer::new(self, &cache, caller).show(&public));
         }
         if is_repair {
             return Err(StoreError::Paused.into());
         }
-        check_quota(&cache, tenant, owned.len())?;
+        check_quota(&cache, &tenant, owned.len())?;
         let freed = tx.freed_public_addresses().await?;
-        let Some(address) = self.free_public_address(&tx, &cache, &servers.public_pools, pool, tenant, &freed) else {
+        let Some(address) = self.free_public_address(&tx, &cache, &servers.public_pools, pool, &tenant, &freed) else {
             let why = format!("`{pool}` has no free address: ask an operator");
             return Err(field_error(OpError::Exhausted, "pool", why).because(Reason::LimitReached));
         };
-        let public = PublicAddress::new(address, tenant.to_owned(), name.clone(), Timestamp::now());
+        let public = PublicAddress::new(address, tenant.to_string(), name.clone(), Timestamp::now());
         tx.add_public_address(&public).await?;
-        tx.describe_for(tenant, format!("created public address {address} ({name}) of {tenant}"));
+        tx.describe_for(tenant.as_str(), format!("created public address {address} ({name}) of {tenant}"));
         tx.commit().await?;
         Ok(Viewer::new(self, &cache, caller).show(&public))
     }
@@ -102,13 +101,13 @@ impl Operations {
         cache: &SiteCache,
         pools: &PublicPools,
         pool: &str,
-        tenant: &str,
+        tenant: &TenantName,
         freed: &[Ipv4Addr],
     ) -> Option<Ipv4Addr> {
         let mut taken: HashSet<Ipv4Addr> = cache.public_addresses.all().iter().map(|public| public.address).collect();
         let mut held_for_tenant = Vec::new();
         for route in cache.former_routes.all() {
-            if route.tenant == tenant {
+            if tenant.is(&route.tenant) {
                 held_for_tenant.push(route.address);
             } else {
                 taken.insert(route.address);
@@ -117,7 +116,8 @@ impl Operations {
         tx.with_holdings(|table| {
             for holding in table.all() {
                 let Holding::Address(IpAddr::V4(address)) = holding else { continue };
-                let is_tenants = |dpu| table.of(dpu).is_some_and(|holdings| holdings.tenant.as_deref() == Some(tenant));
+                let is_tenants =
+                    |dpu| table.of(dpu).is_some_and(|holdings| holdings.tenant.as_deref() == Some(tenant.as_str()));
                 if table.holders(holding).all(is_tenants) {
                     held_for_tenant.push(address);
                 } else {
@@ -163,8 +163,8 @@ fn check_name_is_free(owned: &[Arc<PublicAddress>], name: &str) -> Result<(), De
 }
 
 /// Refuses one more address if the tenant has all that its quota allows.
-fn check_quota(cache: &SiteCache, tenant: &str, owned: usize) -> Result<(), DetailedError> {
-    let quota = cache.tenants.get(tenant).pop().map_or(0, |tenant| tenant.public_address_quota);
+fn check_quota(cache: &SiteCache, tenant: &TenantName, owned: usize) -> Result<(), DetailedError> {
+    let quota = cache.tenants.get(tenant.as_str()).pop().map_or(0, |tenant| tenant.public_address_quota);
     if owned >= quota as usize {
         let why = format!(
             "tenant `{tenant}` may have {quota} public addresses, and has {owned}: an operator sets that quota"
