@@ -165,7 +165,7 @@ impl Census {
         let reason = match (trouble, &record.life.failure) {
             (Trouble::NeedsOperator, Some(failure)) => format!("{}; {}", failure.cause, host.reason),
             (Trouble::Withheld, _) => host.withheld,
-            (Trouble::Quarantined, _) => record.host.quarantine.iter().filter_map(|it| it.reason.as_deref()).collect(),
+            (Trouble::Quarantined, _) => record.quarantine().and_then(|it| it.reason).unwrap_or_default(),
             (Trouble::Alerting, _) if urgency != Urgency::TenantWaits => String::new(),
             _ => host.reason,
         };

@@ -10,12 +10,6 @@ use crate::{site::Site, truth::Truth, violation::Check};
 /// Where decommissioning ends.
 pub(crate) const DECOMMISSIONED: &str = "Decommissioning/Decommissioned";
 
-/// The quarantine of `dpu accept` says that it ends by itself. The check `admin_network` judges whether that is too early.
-fn has_lasting_quarantine(record: &HostRecord) -> bool {
-    let Some(quarantine) = &record.host.quarantine else { return false };
-    !quarantine.reason.as_deref().is_some_and(|reason| reason.ends_with("this ends with the host's restart"))
-}
-
 impl Site {
     /// Compares the hosts with what they were at the last look.
     pub(crate) async fn check_records(&mut self, before: &Truth) -> Result<()> {
@@ -27,7 +21,7 @@ impl Site {
                 (Some(former), Some(record)) if !std::sync::Arc::ptr_eq(former, &record) => {
                     self.check_journal(at, former, &record, boots)?;
                     self.check_release(before, former, &record)?;
-                    let is_let_out = has_lasting_quarantine(former) && record.host.quarantine.is_none();
+                    let is_let_out = former.host.quarantine.is_some() && record.host.quarantine.is_none();
                     ensure!(
                         !is_let_out || host.may_leave_quarantine,
                         "nobody has ended the quarantine of {}",

@@ -233,7 +233,13 @@ impl<'a> Journal<'a> {
         }
         for found in &progress.findings {
             let origin = Origin::new(self.spec.name, Some(number), &self.record.life, &found.machine);
-            tx.put_result(&found.machine, &found.at(now), &origin).await?;
+            let finding = found.at(now);
+            if !finding.is(fleet::TENANT_SYSTEM.id()) {
+                tx.put_result(&found.machine, &finding, &origin).await?;
+            } else if Box::pin(tx.end_tenant_system(host, &origin, finding.at)).await? {
+                tx.set_author(Some(&store::Author::controller("no tenant's system runs on the admin network")));
+                tx.describe("ended the quarantine");
+            }
         }
         tx.commit().await?;
         Ok(now)

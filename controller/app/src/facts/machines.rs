@@ -36,7 +36,7 @@ pub(super) fn host(record: &HostRecord, found: &Findings<'_>) -> rules::Host {
         paired: true,
         associated_dpus: i64::try_from(record.dpus.len() + missing).unwrap_or(i64::MAX),
         use_admin_network: record.host.use_admin_network,
-        quarantined: record.host.quarantine.is_some(),
+        quarantined: record.is_quarantined(),
         never_locked: record.host.bmc.never_lock,
         discovered_at: event(&[EventKind::Discovered]),
         rebooted_at: event(&[EventKind::Rebooted]),

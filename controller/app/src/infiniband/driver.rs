@@ -307,7 +307,7 @@ impl Infiniband {
         let changed: Vec<&ExaminedHost> =
             hosts.iter().filter(|host| !host.is_unreadable && host.next != host.stored).collect();
         // A quarantine reaches the fabric only after all of these commits.
-        let has_quarantine = changed.iter().any(|host| host.record.host.quarantine.is_some());
+        let has_quarantine = changed.iter().any(|host| host.record.is_quarantined());
         let reserve = if has_quarantine { store::Reserve::All } else { store::Reserve::Half };
         for batch in changed.chunks(HOSTS_PER_COMMIT) {
             let mut tx = ChangeContext::new(&self.store, None).with_dirty(&self.dirty).begin().await?;

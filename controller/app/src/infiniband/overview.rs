@@ -140,7 +140,7 @@ fn describe_opening(opening: Opening, census: &Census) -> String {
 /// the pool from its ports.
 #[must_use]
 pub fn quarantine_leaves_open(record: &HostRecord) -> String {
-    if record.host.quarantine.is_none() {
+    if !record.is_quarantined() {
         return String::new();
     }
     let stored = HostPorts::of(record);
@@ -161,7 +161,7 @@ pub fn quarantine_leaves_open(record: &HostRecord) -> String {
 /// Why a host's quarantine is not in effect on InfiniBand yet; empty if it is.
 #[must_use]
 pub fn quarantine_wait(record: &HostRecord) -> String {
-    if record.host.quarantine.is_none() {
+    if !record.is_quarantined() {
         return String::new();
     }
     let Ok(stored) = HostPorts::FINDING.read_or_default(record) else {

@@ -10,17 +10,17 @@
 //! 1. Before each decision, the reconciler sets the flag if [`may_have_started`].
 //! 2. A restart or a power-off of the host clears it, together with its line in the journal.
 //! 3. While it is set, the interlock `tenant` holds `network.use_admin`.
-//! 4. An accepted DPU goes onto the admin network without that action. So its host gets the flag and a
-//!    [quarantine](quarantine_until_restart), which ends with the flag.
-//! 5. A host that starts before its DPU finds nothing to boot on the network, and may boot its disk. So a host with a
-//!    tenant's disks gets the same [while that DPU is down](may_boot_on_admin_network), whoever has switched the power.
-//! 6. An operator's quarantine can take the place of that one, and outlasts a restart, in which the host then finds nothing
-//!    to boot on the network either. So at its end, the host [gets the flag and the quarantine back](may_run_after_quarantine).
+//! 4. A host that has the flag on the admin network [is quarantined](HostRecord::is_quarantined_until_restart).
+//!
+//! A host gets the flag on the admin network in three ways:
+//!
+//! - An operator accepts its fenced DPU, which has served a tenant.
+//! - It has a tenant's disks [while its primary DPU is down](HostRecord::may_boot_tenants_disk_on_admin_network).
+//! - It has been restarted in an operator's quarantine, where it found nothing to boot either, and
+//!   [that quarantine ends](may_run_after_quarantine).
 
-use fleet::{EventKind, FindingId, HostRecord, Quarantine};
+use fleet::{EventKind, FindingId, HostRecord};
 use rules::{PowerRequest, RuleSet, Snapshot};
-
-const QUARANTINE_REASON: &str = "a tenant's system may run on the admin network; this ends with the host's restart";
 
 /// True if the flag is set, or cannot be read.
 pub(super) fn may_run(record: &HostRecord) -> bool {
@@ -29,10 +29,13 @@ pub(super) fn may_run(record: &HostRecord) -> bool {
 
 /// True if the flag has to be set. A snapshot is costly, so `snapshot` is called only if the answer depends on it.
 pub(crate) fn may_have_started(record: &HostRecord, rules: &RuleSet, snapshot: impl FnOnce() -> Snapshot) -> bool {
-    let Some(instance) = &record.instance else { return false };
-    if record.host.use_admin_network || may_run(record) {
+    if may_run(record) {
         return false;
     }
+    if record.host.use_admin_network {
+        return record.may_boot_tenants_disk_on_admin_network();
+    }
+    let Some(instance) = &record.instance else { return false };
     let snapshot = snapshot();
     // The release can have come after the system's start, and before the evaluation that would have noted that.
     let ended_at = record.finding(&record.host.id, FindingId::TENANT_SYSTEM).map(|flag| flag.at);
@@ -40,49 +43,10 @@ pub(crate) fn may_have_started(record: &HostRecord, rules: &RuleSet, snapshot: i
     rules.lets_system_start(&snapshot) || (is_released_since && rules.is_in_state_of_use(&snapshot))
 }
 
-/// True if the flag has to be set, and the host quarantined: it is on the admin network with a tenant's disks, and its
-/// primary DPU has not reported since it was restarted or lost power.
-pub(crate) fn may_boot_on_admin_network(record: &HostRecord) -> bool {
-    if may_run(record) || !has_tenants_disks_on_admin_network(record) {
-        return false;
-    }
-    let Some(primary) = record.dpus.iter().find(|dpu| dpu.primary()) else { return false };
-    let Some(restart) = record.finding(&primary.id, FindingId::RESTART) else { return false };
-    record.observations.get(&primary.id).is_none_or(|seen| seen.observed_at < restart.at)
-}
-
-fn has_tenants_disks_on_admin_network(record: &HostRecord) -> bool {
-    let is_released = record.instance.as_ref().is_some_and(|instance| instance.deletion_requested_at.is_some());
-    record.host.use_admin_network && (is_released || record.is_cleaning_due())
-}
-
-/// True if the end of the host's quarantine could let a tenant's system onto the admin network.
+/// True if the host may have booted a tenant's disk in an operator's quarantine. It needs the flag when that ends.
 pub(crate) fn may_run_after_quarantine(record: &HostRecord) -> bool {
-    if needs_quarantine(record) {
-        return true;
-    }
     let last_power_request = record.finding(&record.host.id, rules::Bmc::last_power_request);
     let is_off = last_power_request.is_some_and(|request| request.value == PowerRequest::Off.as_str());
     let is_boot_unreported = record.started_at() > record.event_at(&record.host.id, &[EventKind::Rebooted]);
-    has_tenants_disks_on_admin_network(record) && !is_quarantined_until_restart(record) && !is_off && is_boot_unreported
-}
-
-/// Returns the quarantine that keeps a tenant's system off the admin network.
-pub(crate) fn quarantine_until_restart() -> Quarantine {
-    Quarantine { reason: Some(QUARANTINE_REASON.to_owned()) }
-}
-
-/// True if only a quarantine keeps a tenant's system off the admin network.
-fn needs_quarantine(record: &HostRecord) -> bool {
-    record.host.use_admin_network && may_run(record)
-}
-
-/// True if the host has the controller's own quarantine, and not an operator's.
-pub(crate) fn is_quarantined_until_restart(record: &HostRecord) -> bool {
-    record.host.quarantine.as_ref().and_then(|quarantine| quarantine.reason.as_deref()) == Some(QUARANTINE_REASON)
-}
-
-/// True if the host has that quarantine, and has been restarted or is back on its tenant's network.
-pub(crate) fn is_quarantine_over(record: &HostRecord) -> bool {
-    is_quarantined_until_restart(record) && !needs_quarantine(record)
+    record.has_tenants_disks_on_admin_network() && !is_off && is_boot_unreported
 }

@@ -14,10 +14,10 @@
 //! 4. The rules decide, and [`intents`] lists what the decision would do.
 //! 5. [`permit_all`] checks the intents, reads the BMCs whose identity is due, checks again, and counts an interruption.
 
-use fleet::{Finding, FindingId, HostRecord, Outcome, OutcomeKind, RequestKind, Transition};
+use fleet::{FindingId, HostRecord, Outcome, OutcomeKind, RequestKind, Transition};
 use proto::MachineId;
 use rules::{Action, Decision, Deeds, DpuStep, RuleSet, Snapshot, StatePath};
-use store::{Author, Store, StoreError, Tx};
+use store::{Author, Store, StoreError};
 use tracing::{error, warn};
 use types::Timestamp;
 
@@ -192,54 +192,23 @@ pub(super) async fn update_findings(
 ) -> Result<bool, StoreError> {
     let tenancy = Tenancy::due(record, rules, || context.snapshot(record));
     let is_settled = is_doubt_settled(record);
-    let may_boot_disk = tenant_system::may_boot_on_admin_network(record);
-    let has_started = may_boot_disk || tenant_system::may_have_started(record, rules, || context.snapshot(record));
-    let is_quarantine_over = tenant_system::is_quarantine_over(record);
-    if tenancy.is_none() && !is_settled && !has_started && !is_quarantine_over {
+    let has_started = tenant_system::may_have_started(record, rules, || context.snapshot(record));
+    if tenancy.is_none() && !is_settled && !has_started {
         return Ok(false);
     }
     let mut tx = context.store.write().await?;
     if let Some(tenancy) = tenancy {
         tx.put_finding(&record.host.id, &tenancy.finding(Timestamp::now())).await?;
     }
-    if has_started {
-        tx.put_finding(&record.host.id, &Finding::new(FindingId::TENANT_SYSTEM, true, Timestamp::now())).await?;
-    }
-    if may_boot_disk {
-        begin_quarantine(&mut tx, &record.host.id).await?;
-    } else if is_quarantine_over {
-        end_quarantine(&mut tx, &record.host.id).await?;
+    if has_started && tx.note_tenant_system(&record.host.id, Timestamp::now()).await? {
+        tx.set_author(Some(&Author::controller("it may boot a tenant's disk while its DPU is down")));
+        tx.describe("quarantined the host until its restart");
     }
     if is_settled {
         tx.remove_finding(&record.host.id, FindingId::VOUCHED).await?;
     }
     tx.commit().await?;
     Ok(true)
-}
-
-/// Keeps a tenant's system off the admin network until the host's restart, unless the host has a quarantine already.
-async fn begin_quarantine(tx: &mut Tx, host: &MachineId) -> Result<(), StoreError> {
-    let record = tx.host_record(host).await?;
-    if record.host.quarantine.is_none() {
-        let version = record.host.desired_network_version;
-        let quarantine = tenant_system::quarantine_until_restart();
-        tx.set_host_network(host, version, record.host.use_admin_network, Some(&quarantine), Timestamp::now()).await?;
-        tx.set_author(Some(&Author::controller("it may boot a tenant's disk while its DPU is down")));
-        tx.describe("quarantined the host until its restart");
-    }
-    Ok(())
-}
-
-/// Ends the quarantine that waits for the host's restart, unless an operator has replaced it meanwhile.
-async fn end_quarantine(tx: &mut Tx, host: &MachineId) -> Result<(), StoreError> {
-    let record = tx.host_record(host).await?;
-    if tenant_system::is_quarantine_over(&record) {
-        let version = record.host.desired_network_version;
-        tx.set_host_network(host, version, record.host.use_admin_network, None, Timestamp::now()).await?;
-        tx.set_author(Some(&Author::controller("no tenant's system runs on the admin network")));
-        tx.describe("ended the quarantine");
-    }
-    Ok(())
 }
 
 /// Stores the hold on a host with an unreadable finding, and returns true if the rules must not decide the host: their

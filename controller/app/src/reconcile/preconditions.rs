@@ -10,7 +10,7 @@ use proto::{ConfigVersion, MachineId};
 /// The parts of a record that must not have changed since it was read.
 #[derive(Debug, PartialEq)]
 pub(super) struct Preconditions<'a> {
-    desired: (ConfigVersion, bool, Option<&'a Quarantine>),
+    desired: (ConfigVersion, bool, Option<Quarantine>),
     instance: Option<&'a Instance>,
     dpus: Vec<&'a MachineId>,
     applied: Vec<(&'a MachineId, Option<ConfigVersion>, Option<ConfigVersion>)>,
@@ -34,7 +34,7 @@ impl<'a> Preconditions<'a> {
             })
         });
         Self {
-            desired: (host.desired_network_version, host.use_admin_network, host.quarantine.as_ref()),
+            desired: (host.desired_network_version, host.use_admin_network, record.quarantine()),
             instance: record.instance.as_ref(),
             dpus: record.dpus.iter().map(|dpu| &dpu.id).collect(),
             applied: record

@@ -92,7 +92,7 @@ pub(super) fn dpu_kind(cache: &SiteCache, record: &HostRecord, dpu: &Dpu) -> Str
         let role = if dpu.primary() { "primary" } else { "secondary" };
         features.insert(format!("admin network, {role} DPU"));
     }
-    if record.host.quarantine.is_some() {
+    if record.is_quarantined() {
         features.insert("quarantine".to_owned());
     }
     Vec::from_iter(features).join(", ")
@@ -142,7 +142,7 @@ fn response(
     let stand_in_vtep = network.intercept.as_ref().map(|intercept| last_address(intercept.vteps));
     desired_config(DesiredInput {
         site: network,
-        host: &record.host,
+        host: &record.host_for_dpus(),
         dpu,
         loopback: numbers.loopback.unwrap_or_else(|| last_address(network.loopbacks)),
         admin_address: numbers.admin_address.unwrap_or_else(|| last_address(network.admin.prefix)),

@@ -28,7 +28,7 @@ impl Condition {
     /// Returns the conditions of the host's instance.
     pub(crate) fn all_of(record: &HostRecord, rules: &RuleSet, now: Timestamp) -> Vec<Self> {
         let mut conditions = Vec::new();
-        if record.host.quarantine.is_some() {
+        if record.is_quarantined() {
             conditions.push(Self::Quarantined);
         }
         if record.fenced_dpu().is_some() {
@@ -59,7 +59,7 @@ impl Condition {
             return Some(Self::Silent);
         }
         // A fault makes no difference to the tenant of a host that is cut off anyway.
-        if should_run && record.host.quarantine.is_none() && has_faulty_dpu(record, rules) {
+        if should_run && !record.is_quarantined() && has_faulty_dpu(record, rules) {
             return Some(Self::Degraded);
         }
         None

@@ -104,7 +104,7 @@ impl Conditions {
             has_error: record.life.outcome.kind == OutcomeKind::Error,
             is_over_limit,
             is_unallocatable,
-            is_quarantined: record.host.quarantine.is_some(),
+            is_quarantined: record.is_quarantined(),
             alerting_since: stored_alerts(record).map(|alert| alert.in_alert_since.unwrap_or_default()).min(),
         }
     }

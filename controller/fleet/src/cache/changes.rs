@@ -47,7 +47,7 @@ impl Changes {
             }
         }
         let Some(new) = new else { return };
-        let dpus = if former.is_some_and(|former| former.host.quarantine != new.host.quarantine) {
+        let dpus = if former.is_some_and(|former| former.quarantine() != new.quarantine()) {
             &mut self.urgent
         } else if hosts <= MAX_NARROW_HOSTS {
             &mut self.narrow

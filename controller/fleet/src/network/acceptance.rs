@@ -114,9 +114,9 @@ pub fn changes_by_accepting(
 }
 
 fn compare_quarantines(ways: &mut ChangedWays, record: &HostRecord, today: &Filters) {
-    if today.is_quarantined && record.host.quarantine.is_none() {
+    if today.is_quarantined && !record.is_quarantined() {
         ways.openings.push("all that its quarantine blocks today".to_owned());
-    } else if !today.is_quarantined && record.host.quarantine.is_some() {
+    } else if !today.is_quarantined && record.is_quarantined() {
         ways.losses.push("all traffic, by the host's quarantine".to_owned());
     }
 }

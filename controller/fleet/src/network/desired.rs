@@ -24,7 +24,7 @@ use crate::records::{
 pub struct DesiredInput<'a> {
     /// Settings of the site.
     pub site: &'a SiteNetwork,
-    /// Gives the version, and whether the admin network is used.
+    /// Gives the version, the quarantine, and whether the admin network is used. Take it from `HostRecord::host_for_dpus`.
     pub host: &'a Host,
     /// The DPU that the configuration is for.
     pub dpu: &'a Dpu,

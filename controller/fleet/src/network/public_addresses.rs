@@ -85,7 +85,7 @@ pub fn public_addresses(record: &HostRecord) -> Vec<Ipv4Addr> {
 /// Adds a host's public addresses to the configuration of one of its DPUs. A port without a group or a source check gets
 /// none, whatever the records say. Nor does a quarantine, which an agent from before public addresses must not refuse.
 pub fn route_public_addresses(record: &HostRecord, config: &mut forge::ManagedHostNetworkConfigResponse) {
-    if !config.is_primary_dpu || record.host.quarantine.is_some() {
+    if !config.is_primary_dpu || record.is_quarantined() {
         return;
     }
     for port in &mut config.tenant_interfaces {

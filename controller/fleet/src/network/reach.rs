@@ -288,7 +288,7 @@ impl<'a> HostPort<'a> {
             return None;
         }
         let host = &self.record.host;
-        let why = match &host.quarantine {
+        let why = match self.record.quarantine() {
             Some(_) => "the site has quarantined host",
             None if host.use_admin_network => "the site has not connected its tenant's network to host",
             None => return None,

@@ -28,6 +28,9 @@ pub const FORMER_TENANT: TypedFinding<Option<String>> = TypedFinding::declare(
 );
 
 /// A tenant's system may run on the host. It outlasts the instance: only a restart or a power-off makes it false.
+///
+/// The controller's own quarantine is derived from it, so write it only with the store's `note_tenant_system` and
+/// `end_tenant_system`, which give the host's network a new version if it needs one.
 pub const TENANT_SYSTEM: TypedFinding<bool> =
     TypedFinding::declare(Stored::plain(FindingId::TENANT_SYSTEM), Repair::SetFlag, Times::None, End::Machine);
 

@@ -40,7 +40,8 @@ pub struct Host {
     pub desired_network_version: ConfigVersion,
     /// Whether the host should be on the admin network rather than its tenant's.
     pub use_admin_network: bool,
-    /// Set if all traffic of the host should be blocked.
+    /// Set if an operator wants all traffic of the host blocked. The controller can block it too, so ask
+    /// `HostRecord::is_quarantined` whether it is blocked.
     pub quarantine: Option<Quarantine>,
 }
 

@@ -27,6 +27,7 @@ mod machine_address;
 mod observation;
 mod pool;
 mod public_address;
+mod quarantine;
 mod request;
 mod result;
 mod security_group;

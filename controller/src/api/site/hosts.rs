@@ -74,7 +74,7 @@ impl SiteService {
             work: work_of_host(&record),
             hardware: None,
             dpf_objects: dpf_objects(&record),
-            quarantine_reason: record.host.quarantine.and_then(|quarantine| quarantine.reason).unwrap_or_default(),
+            quarantine_reason: record.quarantine().and_then(|quarantine| quarantine.reason).unwrap_or_default(),
         }
     }
 

@@ -58,6 +58,7 @@ mod results;
 mod retention;
 mod security_groups;
 mod site_notes;
+mod tenant_system;
 mod tenants;
 mod unwiped;
 mod usage;

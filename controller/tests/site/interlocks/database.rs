@@ -149,11 +149,11 @@ async fn no_quarantine_ends_before_the_host_of_an_accepted_dpu_has_restarted() {
         }
         let refusal = end_quarantine(&site).await.unwrap_err();
         assert!(refusal.contains("would get onto the admin network"), "{refusal}");
-        assert!(site.record(1).await.host.quarantine.is_some());
+        assert!(site.record(1).await.is_quarantined());
 
         settle(&site, 1).await;
         assert_eq!(site.bmc(1).resets(), ["ForceRestart"]);
-        assert!(site.record(1).await.host.quarantine.is_none());
+        assert!(!site.record(1).await.is_quarantined());
     }
 }
 
@@ -171,12 +171,12 @@ async fn a_host_that_may_have_booted_its_disk_in_a_quarantine_restarts_before_it
         }
 
         end_quarantine(&site).await.unwrap();
-        assert_eq!(site.record(1).await.host.quarantine.is_none(), has_image_reported);
+        assert_eq!(!site.record(1).await.is_quarantined(), has_image_reported);
         site.acknowledge_all(1).await;
         settle(&site, 1).await;
         assert_eq!(site.bmc(1).resets().len(), if has_image_reported { 1 } else { 2 });
         settle(&site, 1).await;
-        assert!(site.record(1).await.host.quarantine.is_none());
+        assert!(!site.record(1).await.is_quarantined());
     }
 }
 

@@ -4,6 +4,7 @@ mod budget;
 mod conditions;
 mod database;
 mod declared;
+mod own_quarantine;
 mod periodic_work;
 mod purposes;
 mod recovery;

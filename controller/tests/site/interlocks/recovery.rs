@@ -141,7 +141,7 @@ async fn no_later_report_hides_a_lost_tenants_system_from_an_acceptance() {
         site.report(serving(1, 7)).await.unwrap();
         site.report(forge::DpuNetworkStatus { network_config_version: version, ..healthy(&dpu(1, 0)) }).await.unwrap();
         accept(&site).await.unwrap();
-        assert!(site.record(1).await.host.quarantine.is_some());
+        assert!(site.record(1).await.is_quarantined());
     }
 }
 

@@ -35,6 +35,10 @@ async fn a_hasty_pack_is_held_at_the_hand_over_the_admin_network_and_the_way_out
     assert!(!site.record(1).await.host.use_admin_network);
     pass(&site, 1, "tenant").await.unwrap();
     settle(&site, 1).await;
+    assert!(site.record(1).await.is_quarantined(), "the tenant's system still runs");
+    site.acknowledge_all(1).await;
+    settle(&site, 1).await;
+    assert!(!site.record(1).await.is_quarantined(), "the release has restarted the host");
     site.acknowledge_all(1).await;
 
     settle(&site, 1).await;

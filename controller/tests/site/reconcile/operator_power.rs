@@ -77,12 +77,12 @@ async fn a_host_with_a_tenants_disks_is_cut_off_from_a_power_cycle_until_a_resta
     site.until_state(1, "WaitingForCleanup/HostCleanup").await;
 
     ask(&site, "power_cycle", &[]).await.unwrap();
-    site.until(1, "the quarantine", |record| record.host.quarantine.is_some()).await;
+    site.until(1, "the quarantine", |record| record.is_quarantined()).await;
     assert_eq!(site.bmc(1).resets(), ["PowerCycle"]);
 
     site.report(healthy(&dpu(1, 0))).await.unwrap();
     site.acknowledge_all(1).await;
-    site.until(1, "the end of the quarantine", |record| record.host.quarantine.is_none()).await;
+    site.until(1, "the end of the quarantine", |record| !record.is_quarantined()).await;
     assert_eq!(site.bmc(1).resets(), ["PowerCycle", "ForceRestart"]);
     assert_eq!(site.state(1).await, "WaitingForCleanup/HostCleanup");
     running.stop().await;

@@ -119,7 +119,7 @@ impl Operations {
             let site = &*shared.network;
             let mut config = desired_config(DesiredInput {
                 site,
-                host: &record.host,
+                host: &record.host_for_dpus(),
                 dpu,
                 loopback,
                 admin_address,

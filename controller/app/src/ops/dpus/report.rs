@@ -115,7 +115,7 @@ impl Operations {
             self.dirty.mark_reported(&dpu.host);
             return Ok(());
         }
-        let is_urgent = is_fenced || record.host.quarantine.is_some();
+        let is_urgent = is_fenced || record.is_quarantined();
         if !is_urgent && self.store.queued_writers() >= MAX_QUEUED_WRITERS {
             // After `Unavailable`, the agent would connect anew, which costs far more than its report.
             return Err(OpError::Exhausted(
@@ -128,7 +128,7 @@ impl Operations {
     async fn store_report(&self, caller: &Caller, record: &HostRecord, dpu: &Dpu, news: News) -> Result<(), OpError> {
         let News { observation, health, is_ahead, ended_routes } = news;
         let mut tx = self.begin_even_if_paused(caller).await?.batched();
-        if record.host.quarantine.is_some() {
+        if record.is_quarantined() {
             // Its operator has to see whether the quarantine is in effect, also on a full disk.
             tx.use_reserve(store::Reserve::Half);
         }

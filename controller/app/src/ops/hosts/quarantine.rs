@@ -1,11 +1,11 @@
 //! Sets, shows and clears the quarantine of a host, which blocks all its traffic.
 
-use fleet::{Finding, FindingId, HostRecord, Quarantine};
+use fleet::{HostRecord, Quarantine};
 use proto::MachineId;
 use types::Timestamp;
 
 use crate::{
-    interlocks::{lost_hand_over, tenant_system, unknown_tenant_risk},
+    interlocks::{FENCED_QUARANTINE, lost_hand_over, tenant_system, unknown_tenant_risk},
     ops::{
         caller::{Caller, Permission},
         context::{Change, Operations},
@@ -19,7 +19,7 @@ impl Operations {
     pub async fn quarantine(&self, caller: &Caller, host: &MachineId) -> Result<Option<Quarantine>, OpError> {
         caller.require(Permission::Read)?;
         let record = self.store.cached().await?.host(host).ok_or_else(|| unknown(host))?;
-        Ok(record.host.quarantine.clone())
+        Ok(record.quarantine())
     }
 
     /// Blocks all traffic of a host with a new version of its network, and returns its former quarantine. The rules
@@ -35,86 +35,100 @@ impl Operations {
         let record = self.store.cached().await?.current(host);
         let may_be_fenced = self.store.paused_since().is_some()
             || record.is_some_and(|record| unknown_tenant_risk(&record, self.store.undeclared_since()).is_some());
-        let tx = self.begin_urgent(caller, store::Reserve::All).await?;
-        change_quarantine(tx, host, Some(Quarantine { reason }), may_be_fenced).await
+        let mut tx = self.begin_urgent(caller, store::Reserve::All).await?;
+        let record = host_record(&mut tx, host).await?;
+        let wanted = Quarantine { reason };
+        if record.host.quarantine.as_ref() == Some(&wanted) && !may_be_fenced {
+            tx.confirm().await?;
+        } else {
+            begin_quarantine(&mut tx, &record, &wanted, may_be_fenced).await?;
+            tx.commit().await?;
+        }
+        Ok(record.quarantine())
     }
 
-    /// Lets a host's traffic pass again, and returns its former quarantine. If that could put a tenant's system on the
-    /// admin network, the host stays quarantined until its restart.
+    /// Ends an operator's quarantine of a host, and returns the host's former quarantine. If a tenant's system could get
+    /// onto the admin network, the controller's own quarantine holds until the host's restart.
     pub async fn clear_quarantine(&self, caller: &Caller, host: &MachineId) -> Result<Option<Quarantine>, OpError> {
         caller.require(Permission::Operate)?;
-        change_quarantine(self.begin(caller).await?, host, None, false).await
+        let mut tx = self.begin(caller).await?;
+        let record = host_record(&mut tx, host).await?;
+        if record.host.quarantine.is_some() {
+            end_quarantine(&mut tx, &record).await?;
+            tx.commit().await?;
+        } else if record.is_quarantined_until_restart() {
+            return Err(OpError::FailedPrecondition(format!(
+                "a tenant's system may still run on {0}, and would get onto the admin network: the quarantine ends with the \
+                 host's restart, and `sitectl host explain {0}` says what that waits for",
+                record.host.name
+            )));
+        } else {
+            tx.confirm().await?;
+        }
+        Ok(record.quarantine())
     }
 }
 
-async fn change_quarantine(
-    mut tx: Change<'_>,
-    id: &MachineId,
-    wanted: Option<Quarantine>,
+/// Stores an operator's quarantine. With `for_fenced`, the host's fenced DPUs get it too.
+async fn begin_quarantine(
+    tx: &mut Change<'_>,
+    record: &HostRecord,
+    quarantine: &Quarantine,
     for_fenced: bool,
-) -> Result<Option<Quarantine>, OpError> {
+) -> Result<(), OpError> {
     let now = Timestamp::now();
-    let host = tx.host(id).await?.ok_or_else(|| unknown(id))?;
-    if host.quarantine == wanted && !for_fenced {
-        tx.confirm().await?;
-        return Ok(host.quarantine);
-    }
-    let record = tx.host_record(id).await?;
-    if wanted.is_some() && record.dpu_positions().is_none() {
+    let host = &record.host;
+    if record.dpu_positions().is_none() {
         return Err(OpError::FailedPrecondition(format!(
             "host {} has no DPUs that could block its traffic: cut it off in the site's own network",
             host.name
         )));
     }
-    if wanted.is_none() && tenant_system::may_run_after_quarantine(&record) {
-        keep_until_restart(tx, &record, now).await?;
-        return Ok(host.quarantine);
-    }
     let mut use_admin_network = host.use_admin_network;
     // Only the DPUs' reports show a hand-over since the backup. On the admin network they would stop naming the instance,
     // and accepting them would then have its disks erased.
-    if for_fenced && lost_hand_over::is_shown_by_dpus(&record) {
-        tx.put_finding(id, &lost_hand_over::finding(&record, now)).await?;
+    if for_fenced && lost_hand_over::is_shown_by_dpus(record) {
+        tx.put_finding(&host.id, &lost_hand_over::finding(record, now)).await?;
         use_admin_network = false;
     }
-    tx.set_host_network(id, host.desired_network_version, use_admin_network, wanted.as_ref(), now).await?;
-    if host.quarantine.is_some() != wanted.is_some()
-        && let Some(instance) = tx.instance_on(id).await?
-    {
-        let cause = if wanted.is_some() { "quarantined by the site's operators" } else { "quarantine ended" };
-        tx.note_instance(&instance, cause, "an operator", now).await?;
-    }
+    tx.set_host_network(&host.id, host.desired_network_version, use_admin_network, Some(quarantine), now).await?;
     if for_fenced {
-        tx.put_finding(id, &Finding::new(FindingId::FENCED_QUARANTINE, true, now)).await?;
-    } else if wanted.is_none() {
-        tx.remove_finding(id, FindingId::FENCED_QUARANTINE).await?;
+        tx.put_finding(&host.id, &FENCED_QUARANTINE.finding(&true, now)).await?;
     }
-    if let Some(instance) = tx.instance_on(id).await? {
-        let did = if wanted.is_some() { "quarantined" } else { "ended the quarantine of" };
-        tx.tell_tenant(&instance.tenant, format!("{did} instance {}", instance.id_and_name()));
+    if let Some(instance) = &record.instance {
+        if !record.is_quarantined() {
+            tx.note_instance(instance, "quarantined by the site's operators", "an operator", now).await?;
+        }
+        tx.tell_tenant(&instance.tenant, format!("quarantined instance {}", instance.id_and_name()));
     }
-    tx.describe(if wanted.is_some() { "quarantined the host" } else { "ended the quarantine" });
-    tx.commit().await?;
-    Ok(host.quarantine)
+    tx.describe("quarantined the host");
+    Ok(())
 }
 
-/// Replaces an operator's quarantine with the controller's own, which only the host's restart ends.
-async fn keep_until_restart(mut tx: Change<'_>, record: &HostRecord, now: Timestamp) -> Result<(), OpError> {
+/// Removes an operator's quarantine.
+async fn end_quarantine(tx: &mut Change<'_>, record: &HostRecord) -> Result<(), OpError> {
+    let now = Timestamp::now();
     let host = &record.host;
-    if tenant_system::is_quarantined_until_restart(record) {
-        return Err(OpError::FailedPrecondition(format!(
-            "a tenant's system may still run on {0}, and would get onto the admin network: the quarantine ends with the \
-             host's restart, and `sitectl host explain {0}` says what that waits for",
-            host.name
-        )));
+    if tenant_system::may_run_after_quarantine(record) {
+        tx.note_tenant_system(&host.id, now).await?;
     }
-    let quarantine = tenant_system::quarantine_until_restart();
-    tx.set_host_network(&host.id, host.desired_network_version, host.use_admin_network, Some(&quarantine), now).await?;
-    tx.put_finding(&host.id, &Finding::new(FindingId::TENANT_SYSTEM, true, now)).await?;
-    tx.remove_finding(&host.id, FindingId::FENCED_QUARANTINE).await?;
-    tx.describe("let the quarantine end with the host's restart");
-    tx.commit().await?;
+    tx.set_host_network(&host.id, host.desired_network_version, host.use_admin_network, None, now).await?;
+    tx.remove_finding(&host.id, FENCED_QUARANTINE.id()).await?;
+    if tx.host_record(&host.id).await?.is_quarantined() {
+        tx.describe("let the quarantine end with the host's restart");
+        return Ok(());
+    }
+    if let Some(instance) = &record.instance {
+        tx.note_instance(instance, "quarantine ended", "an operator", now).await?;
+        tx.tell_tenant(&instance.tenant, format!("ended the quarantine of instance {}", instance.id_and_name()));
+    }
+    tx.describe("ended the quarantine");
     Ok(())
+}
+
+async fn host_record(tx: &mut Change<'_>, host: &MachineId) -> Result<HostRecord, OpError> {
+    tx.host(host).await?.ok_or_else(|| unknown(host))?;
+    Ok(tx.host_record(host).await?)
 }
 
 fn unknown(host: &MachineId) -> OpError {

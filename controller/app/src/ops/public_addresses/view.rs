@@ -78,7 +78,7 @@ impl<'a> Viewer<'a> {
     fn trouble_of_server(&self, public: &PublicAddress, record: &HostRecord) -> Option<Trouble> {
         let pending = |details: &str| Some(Trouble::Pending(details.to_owned()));
         let failed = |details: &str| Some(Trouble::Failed(details.to_owned()));
-        if record.host.quarantine.is_some() {
+        if record.is_quarantined() {
             return failed("an operator has cut the instance off");
         }
         if !public_addresses(record).contains(&public.address) {

@@ -1,6 +1,6 @@
 //! An operator has a fenced DPU run the site's configuration in place of what it runs.
 
-use fleet::{Dpu, Finding, FindingId, HeldVersions, Holding, HostRecord, InstanceInterface};
+use fleet::{Dpu, HeldVersions, Holding, HostRecord, InstanceInterface};
 use store::Tx;
 use types::Timestamp;
 
@@ -9,7 +9,7 @@ use super::{
     holdings::differs_only_by_rollouts,
 };
 use crate::{
-    interlocks::{lost_hand_over, tenant_system},
+    interlocks::lost_hand_over,
     network::{OPERATOR, dpu_name, give_dpu_addresses, rivals_of_vpc},
     ops::{
         caller::{Caller, Permission},
@@ -44,8 +44,8 @@ impl Operations {
                 keep_tenant_off_admin_network(&mut tx, &record, now).await?;
             }
             if may_have_unknown_data {
-                tx.put_finding(&dpu.host, &Finding::new(rules::Host::cleaning_due, true, now)).await?;
-                tx.put_finding(&dpu.host, &Finding::new(FindingId::BMC_ACCOUNTS_DUE, true, now)).await?;
+                tx.put_finding(&dpu.host, &fleet::CLEANING_DUE.finding(&Some(true), now)).await?;
+                tx.put_finding(&dpu.host, &fleet::BMC_ACCOUNTS_DUE.finding(&true, now)).await?;
             }
         }
         if let Some(past) = held.observed_instance_version
@@ -72,7 +72,7 @@ impl Operations {
         // Unknown DPUs with tenants show a lost database. Its hosts may be released and not wiped, or their reports late.
         let is_taken_over = seen.is_none_or(|seen| seen.instance.is_none())
             && self.store.unknown_tenant_at().is_none()
-            && record.host.quarantine.is_none()
+            && !record.is_quarantined()
             && self.store.paused_since().is_none()
             && held.observed_network_version.is_some_and(|runs| runs.micros() < record.host.added_at.micros());
         let is_report_fresh = seen.map(|seen| seen.observed_at) > self.store.reports_are_fresh_after();
@@ -174,10 +174,6 @@ async fn keep_tenant_off_admin_network(tx: &mut Tx, record: &HostRecord, now: Ti
         tx.put_finding(&host.id, &lost_hand_over::finding(record, now)).await?;
         return Ok(());
     }
-    if host.quarantine.is_none() {
-        let quarantine = tenant_system::quarantine_until_restart();
-        tx.set_host_network(&host.id, host.desired_network_version, true, Some(&quarantine), now).await?;
-    }
-    tx.put_finding(&host.id, &Finding::new(FindingId::TENANT_SYSTEM, true, now)).await?;
+    tx.note_tenant_system(&host.id, now).await?;
     Ok(())
 }

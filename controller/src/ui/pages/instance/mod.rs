@@ -79,7 +79,7 @@ pub(super) async fn load(sources: &PageSources, name: &str, filters: Filters) ->
             _ => clipped(&record.life.outcome.reason, 600),
         },
         rack: record.host.rack.clone().unwrap_or_default(),
-        quarantined: record.host.quarantine.is_some(),
+        quarantined: record.is_quarantined(),
         created_at: instance.created_at.to_string(),
         released_at: instance.deletion_requested_at.map(|at| at.to_string()),
         phoned_home_at: instance.phone_home_at.map(|at| at.to_string()),

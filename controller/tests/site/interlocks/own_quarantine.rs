@@ -1,0 +1,90 @@
+//! The controller's own quarantine is derived, and only an operator's is stored.
+
+use app::ops::{Caller, Role};
+use fleet::Quarantine;
+use sqlx::Connection as _;
+
+use super::{
+    database::{accept, serving},
+    settle,
+};
+use crate::support::{Database, ManagedSite, dpu, host, shipped_pack};
+
+on_each_database!(the_migration_keeps_an_operators_quarantine_and_renews_what_changes);
+
+/// Release 0.6.0 told its own quarantine from an operator's by these words.
+const OWN_REASON: &str = "a tenant's system may run on the admin network; this ends with the host's restart";
+
+/// Returns the number of the version that the primary DPU of host `n` gets, and the reason of its quarantine.
+async fn told(site: &ManagedSite, n: usize) -> (u64, Option<String>) {
+    let config = site.config(&dpu(n, 0)).await.unwrap();
+    let version: proto::ConfigVersion = config.managed_host_config_version.parse().unwrap();
+    let quarantine = config.managed_host_config.unwrap().quarantine_state;
+    (version.number(), quarantine.map(|state| state.reason.unwrap_or_default()))
+}
+
+#[tokio::test]
+async fn an_operators_quarantine_lasts_whatever_its_reason_says() {
+    let site = ManagedSite::start(1, "Ready").await;
+    let operator = Caller::new(Role::Operator, None);
+    site.app.operations().set_quarantine(&operator, &host(1), Some(OWN_REASON)).await.unwrap();
+    settle(&site, 1).await;
+    assert_eq!(told(&site, 1).await.1.as_deref(), Some(OWN_REASON));
+    site.app.operations().clear_quarantine(&operator, &host(1)).await.unwrap();
+    assert_eq!(told(&site, 1).await.1, None);
+}
+
+#[tokio::test]
+async fn its_end_is_a_new_version_and_an_audit_event() {
+    let site = ManagedSite::start(1, "WaitingForCleanup/CreateBossVolume/RebootHost").await;
+    site.report(serving(1, 7)).await.unwrap();
+    accept(&site).await.unwrap();
+    assert_eq!(site.record(1).await.host.quarantine, None);
+    let (version, reason) = told(&site, 1).await;
+    assert_eq!(reason.as_deref(), Some(OWN_REASON));
+    let shown = site.app.operations().quarantine(&Caller::new(Role::Operator, None), &host(1)).await.unwrap();
+    assert_eq!(shown, Some(Quarantine { reason }));
+
+    settle(&site, 1).await;
+    assert_eq!(told(&site, 1).await, (version + 1, None));
+    let audit = proto::site::site_server::Site::list_acts(&site.operators, tonic::Request::new(Default::default()));
+    let last = audit.await.unwrap().into_inner().acts.remove(0);
+    assert_eq!((last.what.as_str(), last.host.as_str()), ("ended the quarantine", "host-1"));
+}
+
+async fn the_migration_keeps_an_operators_quarantine_and_renews_what_changes(database: &Database) {
+    // These are the stored reason, whether a tenant's system may run, and whether a cleaning is due. Then follow the
+    // reason after the migration, and whether the version has risen.
+    let cases = [
+        (Some(OWN_REASON), true, true, Some(OWN_REASON), false),
+        (Some(OWN_REASON), false, true, None, true),
+        (Some("a bad cable"), true, true, Some("a bad cable"), false),
+        (None, true, true, Some(OWN_REASON), true),
+        (None, true, false, None, false),
+        (None, false, true, None, false),
+    ];
+    let site = ManagedSite::of_pack(database.shared(), shipped_pack(), cases.len(), "Ready", 0).await;
+    let mut versions = Vec::new();
+    for (n, (reason, may_run, is_cleaning_due, ..)) in (1..).zip(cases) {
+        let quarantine = reason.map(|reason| Quarantine { reason: Some(reason.to_owned()) });
+        let read = site.record(n).await.host.desired_network_version;
+        let now = controller::Timestamp::now();
+        let stored =
+            site.write(async |tx| tx.set_host_network(&host(n), read, true, quarantine.as_ref(), now).await.unwrap());
+        versions.push(stored.await.number());
+        site.put_raw_finding(&host(n), "interlock.tenant_system", may_run).await;
+        site.put_raw_finding(&host(n), "host.cleaning_due", is_cleaning_due).await;
+    }
+    site.store.close().await;
+    let mut connection = sqlx::AnyConnection::connect(&database.url).await.unwrap();
+    sqlx::raw_sql("DELETE FROM _sqlx_migrations WHERE version = 50").execute(&mut connection).await.unwrap();
+    connection.close().await.unwrap();
+
+    let site = site.reopen().await;
+    for (n, (before, _, _, after, has_risen)) in (1..).zip(cases) {
+        let expected = (versions[n - 1] + u64::from(has_risen), after.map(str::to_owned));
+        assert_eq!(told(&site, n).await, expected, "host-{n}");
+        let is_operators = before.is_some_and(|reason| reason != OWN_REASON);
+        assert_eq!(site.record(n).await.host.quarantine.is_some(), is_operators, "host-{n}");
+    }
+}
