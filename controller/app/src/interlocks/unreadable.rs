@@ -38,16 +38,15 @@ impl<'a> Unreadable<'a> {
     }
 
     fn first_of(record: &'a HostRecord, machine: &'a MachineId) -> Option<Self> {
-        let held_by = |finding, repair| Some(Self { record, machine, finding, repair });
-        for declared in declared_findings() {
-            if let Some(finding) = declared.find(record, machine)
-                && !declared.can_read(finding)
-            {
-                return held_by(finding, declared.repair());
-            }
-        }
-        let malformed = record.findings.get(machine)?.iter().find(|finding| finding.is_malformed())?;
-        held_by(malformed, Repair::FIND_AGAIN)
+        record.findings.get(machine)?.iter().find_map(|finding| {
+            let mut same_name = declared_findings().filter(|declared| finding.is(declared.id()));
+            let repair = match same_name.find(|declared| declared.find(record, machine).is_some()) {
+                Some(declared) if !declared.can_read(finding) => declared.repair(),
+                None if finding.is_malformed() => Repair::FIND_AGAIN,
+                _ => return None,
+            };
+            Some(Self { record, machine, finding, repair })
+        })
     }
 
     /// Names the finding and its machine.
