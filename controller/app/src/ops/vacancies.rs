@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use fleet::{HostRecord, Tenant, hardware::HardwareSummary};
+use fleet::{HostRecord, Tenant, TenantName, hardware::HardwareSummary};
 use proto::{MachineId, tenants::InstanceType};
 
 use crate::rule_packs::{Availability, Blocker, RuleQueries};
@@ -25,7 +25,7 @@ impl Vacancy {
         if !is_vacant(record) {
             return Self::Unavailable;
         }
-        match queries.availability_for(record, STRANGER, false) {
+        match queries.availability_for(record, Some(&TenantName::new(STRANGER)), false) {
             Availability::Free => Self::Free,
             Availability::Unallocatable(Blocker::Rules(_)) => Self::Restricted,
             Availability::Unallocatable(_) | Availability::Busy(_) => Self::Unavailable,

@@ -1,6 +1,6 @@
 //! Whether a host can be allocated: the one rule for allocations, the search for a free host, lists and metrics. Pure.
 
-use fleet::HostRecord;
+use fleet::{HostRecord, TenantName};
 use rules::{Decision, Prevented, Purpose, RuleSet, Snapshot};
 use types::HealthAlert;
 
@@ -65,12 +65,12 @@ impl Blocker {
 }
 
 /// Whether a tenant can get a host. It is free if the rules leave it in its state, and would change that for an
-/// instance of `tenant`, which is empty if nobody asks. `allow_unhealthy` ignores alerts.
+/// instance of `tenant`, which is `None` if no tenant in particular asks. `allow_unhealthy` ignores alerts.
 pub(super) fn availability(
     rules: &RuleSet,
     host: &HostRecord,
     snapshot: Snapshot,
-    tenant: &str,
+    tenant: Option<&TenantName>,
     allow_unhealthy: bool,
 ) -> Availability {
     if host.instance.is_none()
@@ -79,7 +79,7 @@ pub(super) fn availability(
         return Availability::Busy(unreadable.describe());
     }
     let blocker = blocker(rules, &snapshot, allow_unhealthy);
-    let is_reserved = is_reserved_against(host, tenant) && rules.enforces_reservations();
+    let is_reserved = tenant.is_some_and(|tenant| is_reserved_against(host, tenant)) && rules.enforces_reservations();
     match (by_decisions(rules, snapshot, tenant, allow_unhealthy, PutOff::of(host)), blocker) {
         (Availability::Free, _) if is_reserved => Availability::Unallocatable(Blocker::Rules(RESERVED.to_owned())),
         (Availability::Free, Some(blocker)) => Availability::Unallocatable(blocker),
@@ -88,10 +88,10 @@ pub(super) fn availability(
     }
 }
 
-/// True if the host's label `reserved` names another tenant. Lists ask without a tenant, and show such a host as free.
-pub(crate) fn is_reserved_against(host: &HostRecord, tenant: &str) -> bool {
+/// True if the host's label `reserved` names another tenant. Lists ask for no tenant, and so show such a host as free.
+pub(crate) fn is_reserved_against(host: &HostRecord, tenant: &TenantName) -> bool {
     let reserved_for = host.host.value_of("reserved").unwrap_or_default();
-    !tenant.is_empty() && !reserved_for.is_empty() && reserved_for != tenant
+    !reserved_for.is_empty() && !tenant.is(reserved_for)
 }
 
 /// Why a host that is free cannot be allocated. This runs with each decision, so it asks the rules for their decisions
@@ -108,7 +108,7 @@ pub fn unallocatable(rules: &RuleSet, host: &HostRecord, snapshot: &Snapshot) ->
     {
         return None;
     }
-    match availability(rules, host, snapshot.clone(), "", false) {
+    match availability(rules, host, snapshot.clone(), None, false) {
         Availability::Unallocatable(blocker) => Some(blocker),
         Availability::Free | Availability::Busy(_) => None,
     }
@@ -118,7 +118,7 @@ pub fn unallocatable(rules: &RuleSet, host: &HostRecord, snapshot: &Snapshot) ->
 pub(super) fn obstacle(rules: &RuleSet, snapshot: &Snapshot) -> Option<String> {
     let blocker = match blocker(rules, snapshot, false) {
         Some(blocker) => blocker,
-        None => match by_decisions(rules, snapshot.clone(), "", false, PutOff::PeriodicWork) {
+        None => match by_decisions(rules, snapshot.clone(), None, false, PutOff::PeriodicWork) {
             Availability::Free => return None,
             Availability::Busy(reason) => return Some(reason),
             Availability::Unallocatable(blocker) => blocker,
@@ -278,7 +278,7 @@ fn decision_past_silence(rules: &RuleSet, snapshot: &mut Snapshot, allow_unhealt
 fn by_decisions(
     rules: &RuleSet,
     mut snapshot: Snapshot,
-    tenant: &str,
+    tenant: Option<&TenantName>,
     allow_unhealthy: bool,
     put_off: PutOff,
 ) -> Availability {
@@ -299,7 +299,8 @@ fn by_decisions(
     };
     // A host on which the rules act is decided again in a moment.
     let is_idle = idle.actions.is_empty() && idle.dpus.iter().all(|step| step.actions.is_empty());
-    (snapshot.instance.present, snapshot.instance.tenant) = (true, tenant.to_owned());
+    snapshot.instance.present = true;
+    snapshot.instance.tenant = tenant.map(TenantName::to_string).unwrap_or_default();
     let reason = match rules.decision(&snapshot) {
         Decision::Go(_) if !rules.purposes().keeps_tenants_off(state.as_str()) => return Availability::Free,
         Decision::Wait(wait) if is_free || wait.reason != idle.reason => {

@@ -3,7 +3,7 @@
 
 use std::{collections::BTreeSet, sync::Arc};
 
-use fleet::{CIRCLE_SOURCE, HELD_SOURCE, HostRecord, Request, RequestKind};
+use fleet::{CIRCLE_SOURCE, HELD_SOURCE, HostRecord, Request, RequestKind, TenantName};
 use proto::site;
 use rules::{BootChoice, Decision, Prevented, Purpose, RuleSet, Snapshot, TenantState};
 use types::{HealthAlert, HealthReport, Timestamp};
@@ -65,11 +65,17 @@ impl RuleQueries {
     /// Whether a tenant can get the host now. `allow_unhealthy` ignores alerts.
     #[must_use]
     pub fn availability(&self, host: &HostRecord, allow_unhealthy: bool) -> Availability {
-        self.availability_for(host, "", allow_unhealthy)
+        self.availability_for(host, None, allow_unhealthy)
     }
 
-    /// The same for one tenant, whom the rules see as `instance.tenant`.
-    pub(crate) fn availability_for(&self, host: &HostRecord, tenant: &str, allow_unhealthy: bool) -> Availability {
+    /// Returns whether one tenant can get the host now. The rules see its name as `instance.tenant`, which is empty for
+    /// `None`.
+    pub(crate) fn availability_for(
+        &self,
+        host: &HostRecord,
+        tenant: Option<&TenantName>,
+        allow_unhealthy: bool,
+    ) -> Availability {
         availability(&self.rules.of(host), host, self.snapshot_now(host), tenant, allow_unhealthy)
     }
 

@@ -183,16 +183,16 @@ impl Canary {
         }
         let state = &record.life.state;
         if !active.has_state(state) && self.rules.sla(snapshot).is_none() {
-            let is_free = availability(&self.rules, record, snapshot.clone(), "", false) == Availability::Free;
+            let is_free = availability(&self.rules, record, snapshot.clone(), None, false) == Availability::Free;
             return (!is_free)
                 .then(|| format!("cannot be allocated in the new state {state}, which has no time limit"));
         }
-        let why = match availability(&self.rules, record, snapshot.clone(), "", false) {
+        let why = match availability(&self.rules, record, snapshot.clone(), None, false) {
             Availability::Free => return None,
             Availability::Unallocatable(blocker) => blocker.describe(record),
             Availability::Busy(reason) => reason,
         };
-        let was_free = availability(active, record, snapshot.clone(), "", false) == Availability::Free;
+        let was_free = availability(active, record, snapshot.clone(), None, false) == Availability::Free;
         was_free.then(|| format!("cannot be allocated, unlike with the active rules: {why}"))
     }
 

@@ -360,9 +360,9 @@ impl Operations {
     /// Why the host cannot be allocated now. A missing primary DPU is left to the admission of the network, whose error
     /// names the field.
     fn allocation_refusal(&self, record: &HostRecord, tenant: &TenantName, allow_unhealthy: bool) -> Option<String> {
-        match self.queries.availability_for(record, tenant.as_str(), allow_unhealthy) {
+        match self.queries.availability_for(record, Some(tenant), allow_unhealthy) {
             Availability::Free | Availability::Unallocatable(Blocker::NoPrimaryDpu) => {
-                if crate::rule_packs::is_reserved_against(record, tenant.as_str()) {
+                if crate::rule_packs::is_reserved_against(record, tenant) {
                     let host = &record.host.name;
                     tracing::warn!(%host, "the label `reserved` names another tenant, but the rules lack `enforces_reservations()`");
                 }

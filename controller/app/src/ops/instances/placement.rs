@@ -6,7 +6,7 @@ use std::{
     sync::Arc,
 };
 
-use fleet::{HostRecord, SiteCache, hardware::HardwareSummary};
+use fleet::{HostRecord, SiteCache, TenantName, hardware::HardwareSummary};
 use proto::forge::{self, instance_operating_system_config::Variant};
 use store::Author;
 
@@ -96,7 +96,7 @@ impl Operations {
             }
             let cause = match self.queries.availability_for(
                 &record,
-                tenant_of(caller, &request),
+                TenantName::from_optional(tenant_of(caller, &request)).as_ref(),
                 request.allow_unhealthy_machine,
             ) {
                 Availability::Busy(_) => continue,
@@ -216,8 +216,10 @@ impl Operations {
                 break;
             }
             let is_for = |one: &&mut forge::InstanceAllocationRequest| {
-                let availability =
-                    |it| self.queries.availability_for(&it, tenant_of(caller, one), one.allow_unhealthy_machine);
+                let availability = |it| {
+                    let tenant = TenantName::from_optional(tenant_of(caller, one));
+                    self.queries.availability_for(&it, tenant.as_ref(), one.allow_unhealthy_machine)
+                };
                 fits(&record, one)
                     && has_ports_for(&record, self.queries.switches(), one.config.as_ref())
                     && site.current(&record.host.id).map(availability) == Some(Availability::Free)

@@ -113,7 +113,7 @@ impl Operations {
             return None;
         }
         let allow_unhealthy = order.template.allow_unhealthy_machine;
-        Some(self.queries.availability_for(&cache.current(&record.host.id)?, order.tenant.as_str(), allow_unhealthy))
+        Some(self.queries.availability_for(&cache.current(&record.host.id)?, Some(&order.tenant), allow_unhealthy))
     }
 
     /// Returns true for a host on which a rollout is on trial, or whose disks take no usual image.

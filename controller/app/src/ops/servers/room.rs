@@ -195,7 +195,7 @@ impl Operations {
     fn is_coming(&self, record: &HostRecord, unavailable: &Availability, order: &Order, leaving: &Leaving) -> bool {
         let now = Timestamp::now();
         let rules = self.queries.rules_of(record);
-        if is_reserved_against(record, order.tenant.as_str()) || record.is_quarantined() {
+        if is_reserved_against(record, &order.tenant) || record.is_quarantined() {
             return false;
         }
         match (&record.instance, unavailable) {

@@ -45,12 +45,10 @@ impl Operations {
             let why = format!("there is no tenant `{}`", own.escape_default());
             return Err(OpError::NotFound(why).because(Reason::UnknownTenant).into());
         }
-        // The rules get an empty name if the request is for no tenant in particular.
-        let name_for_rules = name.as_ref().map_or("", TenantName::as_str);
         let mut counted = self.vacancies(&site).await;
         for record in std::mem::take(&mut counted.restricted).iter().filter_map(|host| site.host(host)) {
             tokio::task::consume_budget().await;
-            counted.add(&record, self.is_free(&site, &record, name_for_rules));
+            counted.add(&record, self.is_free(&site, &record, name.as_ref()));
         }
         let mut types = counted.into_types();
         if let Some(name) = name
@@ -116,7 +114,7 @@ impl Operations {
     }
 
     /// Whether a tenant can get a host as a server now.
-    pub(in crate::ops) fn is_free(&self, site: &SiteCache, stored: &HostRecord, tenant: &str) -> bool {
+    pub(in crate::ops) fn is_free(&self, site: &SiteCache, stored: &HostRecord, tenant: Option<&TenantName>) -> bool {
         let is_free = |record| self.queries.availability_for(&record, tenant, false) == Availability::Free;
         is_vacant(stored) && site.current(&stored.host.id).is_some_and(is_free)
     }
