@@ -39,7 +39,8 @@ async fn a_bmc_is_asked_for_everything_when_people_want_it() {
     }
     let difference = BiosDifference { attribute: "TpmSecurity".into(), is: "Off".into(), should_be: "On".into() };
     assert!(told.bios_differences.contains(&difference), "{:#?}", told.bios_differences);
-    assert_eq!(told.fault, "", "a setting with a wrong value is an answer");
+    // A setting with a wrong value is an answer, and so no part of the fault.
+    assert_eq!(told.fault, "the configuration names no catalogue of firmware (`firmware.catalogue`)");
     assert_eq!(site.vendor().changes(), Vec::<String>::new());
 
     site.vendor().set_faults(|faults| faults.down = true);
