@@ -9,7 +9,7 @@ use rules::{BootTarget, Purpose, RuleSet, StatePath};
 use types::Timestamp;
 
 use super::service::BootService;
-use crate::interlocks::is_handed_over;
+use crate::interlocks::Possession;
 
 /// How a request is known to be a host's.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -88,7 +88,7 @@ pub(crate) fn plan<'a>(service: &BootService, record: &'a HostRecord, request: R
 /// Whether the host is meant to be on the admin network, and has no instance, or one that waits for its first hand-over
 /// while the rules do other work, such as wiping a new disk.
 pub(crate) fn has_no_tenant(record: &HostRecord, rules: &RuleSet) -> bool {
-    let is_prepared = || !is_handed_over(record) && is_other_work(&record.life.state, rules);
+    let is_prepared = || !Possession::of(record).is_handed_over() && is_other_work(&record.life.state, rules);
     record.host.use_admin_network && (record.instance.is_none() || is_prepared())
 }
 

@@ -62,7 +62,7 @@ use crate::{
     change::ChangeContext,
     driver::{Driver, Needs, PassError, Schedule},
     facts,
-    interlocks::{Unreadable, lost_hand_over, unknown_tenant_risk},
+    interlocks::{Custody, Unreadable},
     rule_packs::RulePacks,
 };
 
@@ -246,10 +246,10 @@ impl Infiniband {
     ) -> Option<ExaminedHost> {
         let now = Timestamp::now();
         let standing = Standing::of(&record, self.packs.switches())?;
-        let is_in_doubt = unknown_tenant_risk(&record, self.store.undeclared_since()).is_some();
+        let custody = Custody::of(&record, self.store.undeclared_since());
+        let is_in_doubt = matches!(custody, Custody::Unknown(_));
         let may_have_unknown_tenant = self.store.paused_since().is_some() || is_in_doubt;
-        let is_held =
-            may_have_unknown_tenant || lost_hand_over::is_open(&record) || Unreadable::first(&record).is_some();
+        let is_held = may_have_unknown_tenant || custody.is_uncertain() || Unreadable::first(&record).is_some();
         let keeps_keys = is_held && !standing.is_cut_off;
         let is_member = self.should_be_member(cache, &record, &standing, now)?;
 

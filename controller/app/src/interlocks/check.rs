@@ -27,6 +27,7 @@ use store::Store;
 use types::Timestamp;
 
 use super::{
+    custody::Custody,
     hold::{Cause, Hold, Interlock},
     intent::Intent,
     lost_hand_over,
@@ -130,7 +131,7 @@ pub(crate) fn hand_over_hold(record: &HostRecord, undeclared_since: Option<Times
     if !lost_hand_over::is_open(record) {
         return None;
     }
-    let cause = unknown_tenant_risk(record, undeclared_since).unwrap_or(Cause::LostHandOver);
+    let cause = unknown_tenant_risk(record, undeclared_since).map_or(Cause::LostHandOver, Cause::Doubt);
     Some(Hold { action: Intent::HAND_OVER, cause })
 }
 
@@ -149,12 +150,13 @@ pub(crate) fn check(
         return Err(Refusal::Held(hold));
     }
     let held = |cause| Err(Refusal::Held(Hold { action: intent.name, cause }));
-    if let Some(cause) = unknown_tenant_risk(record, circumstances.undeclared_since) {
-        return held(cause);
-    }
-    // A lockdown disturbs no tenant, and the host must not go back to one without it.
-    if lost_hand_over::is_open(record) && intent.name != Intent::LOCKDOWN {
-        return held(Cause::LostHandOver);
+    match Custody::of(record, circumstances.undeclared_since) {
+        Custody::Unknown(doubt) => return held(Cause::Doubt(doubt)),
+        // A lockdown disturbs no tenant, and the host must not go back to one without it.
+        Custody::Known(possession) if possession.has_lost_hand_over() && intent.name != Intent::LOCKDOWN => {
+            return held(Cause::LostHandOver);
+        }
+        Custody::Known(_) => {}
     }
     let has_pass = OperatorPass::covers(record, intent, circumstances.now);
     if !has_pass && let Some(harm) = harm {

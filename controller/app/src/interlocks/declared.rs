@@ -3,7 +3,7 @@
 use fleet::declared::Declaration;
 
 use super::{
-    lost_hand_over,
+    custody::LOST_HAND_OVER,
     pass::OperatorPass,
     retirement::Retirement,
     tenancy::{RETURN, Tenancy},
@@ -15,7 +15,7 @@ use crate::{bmc_identity, findings, firmware, supernics};
 pub(crate) const DECLARED_FINDINGS: &[Declaration] = &[
     Declaration::of(&Tenancy::FINDING),
     Declaration::of(&RETURN),
-    Declaration::of(&lost_hand_over::FINDING),
+    Declaration::of(&LOST_HAND_OVER),
     Declaration::of(&FENCED_QUARANTINE),
     Declaration::of(&OperatorPass::FINDING),
     Declaration::of(&Retirement::FINDING),

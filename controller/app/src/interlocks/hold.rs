@@ -17,7 +17,7 @@ use fleet::{HostRecord, Outcome};
 use proto::site;
 use rules::Harm;
 
-use super::{tenancy::Tenancy, unreadable::Unreadable};
+use super::{custody::Possession, tenancy::Tenancy, unknown_tenant::Doubt, unreadable::Unreadable};
 
 /// One of the questions that are asked before a machine is changed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -68,16 +68,12 @@ impl Interlock {
 pub(crate) enum Cause {
     /// The action would do this harm.
     Harm(Harm),
-    /// The DPU with this name runs a version that the site never assigned.
-    Fenced(String),
-    /// The primary DPU has not reported since the database was restored.
-    Restored,
+    /// The host may have a tenant that the database does not know.
+    Doubt(Doubt),
     /// A restore has lost whether the host was handed over to its tenant.
     LostHandOver,
-    /// The primary DPU has not reported since the database began empty.
-    EmptyStart,
-    /// A stored finding cannot be read. The text names it and the way out.
-    Unreadable(String),
+    /// The stored finding with this [key](Unreadable::key) cannot be read. The description names it and the way out.
+    Unreadable { key: String, description: String },
     /// A BMC may be that of another machine, for this reason.
     OtherMachine(String),
     /// The rules have used up their interruptions.
@@ -100,16 +96,17 @@ impl Hold {
     /// Returns the hold on a host with a finding that cannot be read.
     pub(crate) fn for_unreadable_finding(record: &HostRecord) -> Option<Self> {
         let unreadable = Unreadable::first(record)?;
-        Some(Self { action: Self::DECISIONS, cause: Cause::Unreadable(unreadable.describe()) })
+        Some(Self {
+            action: Self::DECISIONS,
+            cause: Cause::Unreadable { key: unreadable.key(), description: unreadable.describe() },
+        })
     }
 
     /// Returns the interlock that the cause belongs to.
     pub(crate) fn interlock(&self) -> Interlock {
         match self.cause {
             Cause::Harm(harm) => Interlock::named(harm.interlock()).unwrap_or(Interlock::Tenant),
-            Cause::Fenced(_) | Cause::Restored | Cause::LostHandOver | Cause::EmptyStart | Cause::Unreadable(_) => {
-                Interlock::Database
-            }
+            Cause::Doubt(_) | Cause::LostHandOver | Cause::Unreadable { .. } => Interlock::Database,
             Cause::OtherMachine(_) => Interlock::Machine,
             Cause::TooManyRetired => Interlock::Fleet,
             Cause::BudgetUsedUp => Interlock::Budget,
@@ -118,7 +115,11 @@ impl Hold {
 
     /// Returns the gate for the host's stored outcome. [`Held`] reads the interlock and the action back from it.
     pub(crate) fn gate(&self) -> String {
-        Outcome::interlock_gate(self.interlock().name(), self.action)
+        let gate = Outcome::interlock_gate(self.interlock().name(), self.action);
+        match &self.cause {
+            Cause::Unreadable { key, .. } => Outcome::gate_with_subject(&gate, key),
+            _ => gate,
+        }
     }
 
     /// Tells an operator why the host is held, and which command lets it go on.
@@ -151,19 +152,19 @@ impl Hold {
                      through once"
                 )
             }
-            Cause::Fenced(dpu) => format!(
+            Cause::Doubt(Doubt::Fenced(dpu)) => format!(
                 "DPU {dpu} runs a version that this site never gave, perhaps for a tenant. `sitectl dpu accept {dpu}` \
                  replaces that"
             ),
-            Cause::Restored if record.dpus.is_empty() => format!(
+            Cause::Doubt(Doubt::Restored) if record.dpus.is_empty() => format!(
                 "it has no DPU to tell whether it has had a tenant since the backup. Look at it; {pass} says that the \
                  database is right about it"
             ),
-            Cause::Restored => format!(
+            Cause::Doubt(Doubt::Restored) => format!(
                 "its primary DPU has not reported since the restore, so it may have a tenant. {pass} says that the \
                  database is right about it"
             ),
-            Cause::LostHandOver if Tenancy::may_exist(record) => format!(
+            Cause::LostHandOver if Possession::of(record).is_in_use() => format!(
                 "the backup is from before its hand-over after an update or a reinstallation, which may have finished \
                  since. If so, run `sitectl interlock return {host}`. Otherwise {pass} lets the rules go on, which \
                  restarts it"
@@ -172,11 +173,11 @@ impl Hold {
                 "the backup is from before its hand-over, so its tenant may use it already. If so, run \
                  `sitectl interlock return {host}`. Otherwise {pass} hands it over, which restarts it"
             ),
-            Cause::EmptyStart => format!(
+            Cause::Doubt(Doubt::EmptyStart) => format!(
                 "the database began empty and its primary DPU has not reported, so it may have a tenant. {pass} says \
                  that it has none, `sitectl interlock new-site` that no host has"
             ),
-            Cause::Unreadable(description) => description.clone(),
+            Cause::Unreadable { description, .. } => description.clone(),
             Cause::OtherMachine(doubt) => format!("{doubt}. Correct the BMC's address; {pass} says that it is right"),
             Cause::TooManyRetired => format!(
                 "that cannot be undone, nobody has asked for it, and the rules have used up their budget. Correct them. \

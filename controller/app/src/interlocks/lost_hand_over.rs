@@ -14,49 +14,35 @@
 //! 3. `sitectl interlock return` says that the tenant has the host, and a release of the instance assumes so.
 //!    `sitectl interlock pass` has the rules go on from where the backup was.
 
-use fleet::{
-    Finding, FindingId, HostRecord, TypedFinding, UnreadableFinding,
-    declared::{End, Repair, Stored, Times},
-};
-use rules::{Purpose, RuleSet};
+use fleet::{Finding, HostRecord, UnreadableFinding};
+use rules::{Consent, Purpose, RuleSet};
 use types::Timestamp;
 
-use super::tenancy::{Tenancy, unreleased_instance};
-
-/// A restore has lost whether the host was handed over. The value is true if the backup had it on the admin network.
-pub(super) const FINDING: TypedFinding<bool> = TypedFinding::declare(
-    Stored::plain(FindingId::LOST_HAND_OVER),
-    Repair::StoreFalse("the host stays on its tenant's network, and is held until you say whether the tenant has it"),
-    Times::None,
-    End::Instance,
-);
+use super::{
+    custody::{LOST_HAND_OVER, Possession, Stage},
+    tenancy::{Tenancy, unreleased_instance},
+};
 
 /// True if the host has the finding.
 pub(crate) fn is_open(record: &HostRecord) -> bool {
-    record.instance.is_some() && FINDING.read(record) != Ok(None)
+    Possession::of(record).has_lost_hand_over()
 }
 
 /// True if the host has the finding, and the release of its instance has made the question pointless.
 pub(crate) fn is_released(record: &HostRecord) -> bool {
-    is_open(record) && unreleased_instance(record).is_none()
+    matches!(Possession::of(record), Possession::Tenant { stage: Stage::LostHandOver { .. }, is_released: true, .. })
 }
 
 /// Returns the finding for a host whose record is still as the backup has it.
 pub(crate) fn finding(record: &HostRecord, now: Timestamp) -> Finding {
-    FINDING.finding(&record.host.use_admin_network, now)
-}
-
-/// True if the finding says that the backup had the host on the admin network.
-pub(crate) fn was_on_admin_network(record: &HostRecord) -> bool {
-    FINDING.of(record).is_some_and(|found| found.value)
+    LOST_HAND_OVER.finding(&record.host.use_admin_network, now)
 }
 
 /// True if a restored database has the host on its tenant's network, but not yet in use, or not in use again.
 pub(crate) fn is_shown_by_backup(record: &HostRecord, rules: &RuleSet) -> bool {
-    unreleased_instance(record).is_some()
-        && !record.host.use_admin_network
-        && (!Tenancy::may_exist(record) || Tenancy::is_interrupted(record))
-        && !rules.is_for(Purpose::InUse, &record.life.state)
+    let Possession::Tenant { stage, is_released: false, .. } = Possession::of(record) else { return false };
+    let is_undisturbed = stage.consent() == Some(Consent::Nothing);
+    !record.host.use_admin_network && !is_undisturbed && !rules.is_for(Purpose::InUse, &record.life.state)
 }
 
 /// True if the host's DPUs serve an instance that the database has yet to give its network.

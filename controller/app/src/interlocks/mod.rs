@@ -20,16 +20,18 @@
 //! pass             an action that an operator has let through once
 //! retirement       what cannot be undone on a host, and so needs a request or a budget
 //! intent           what the rules want to do, by its effect on a tenant
+//! custody          whose a host is: the one reader of the findings that the next four modules store
+//! tenancy          that a tenant uses the host, and what has been agreed to
+//! tenant_system    whether a tenant's system may run on the host
 //! unknown_tenant   whether a host may have a tenant that the database does not know
 //! lost_hand_over   whether a restore has lost that a tenant has got the host
 //! hold             why a host is held, in words and as it is stored
 //! unreadable       stored findings that cannot be read
 //! declared         the findings that this crate declares, in one list
-//! tenancy          whether a tenant uses the host, and what has been agreed to
-//! tenant_system    whether a tenant's system may run on the host
 //! ```
 
 mod check;
+mod custody;
 mod declared;
 mod hold;
 mod intent;
@@ -42,12 +44,15 @@ mod unknown_tenant;
 mod unreadable;
 
 pub(crate) use check::{Circumstances, Permitted, Refusal, check, hand_over_hold, tenant_hold};
+pub(crate) use custody::{Custody, Possession, Stage, may_have_booted_for_tenant, tenancy_facts};
 pub(crate) use declared::{DECLARED_FINDINGS, declared_findings};
 pub(crate) use hold::{Cause, Hold};
 pub use hold::{Held, Interlock};
 pub(crate) use intent::Intent;
 pub(crate) use pass::OperatorPass;
 pub(crate) use retirement::Retirement;
-pub(crate) use tenancy::{RETURN, Tenancy, is_handed_over, may_have_booted_for_tenant, tenancy_facts};
-pub(crate) use unknown_tenant::{FENCED_QUARANTINE, has_reported_since, is_doubt_settled, unknown_tenant_risk};
+pub(crate) use tenancy::{RETURN, Tenancy};
+pub(crate) use unknown_tenant::{
+    Doubt, FENCED_QUARANTINE, has_reported_since, is_doubt_settled, is_quarantine_for_fenced, unknown_tenant_risk,
+};
 pub(crate) use unreadable::Unreadable;

@@ -1,4 +1,4 @@
-//! Decides whether a tenant uses a host, and what requests have agreed to.
+//! Records that a tenant uses a host, and what requests have agreed to.
 //!
 //! **Invariant.** Once a tenant has begun to use a host, the host counts as that tenant's until the instance's release
 //! is requested, in whatever state the rules put it.
@@ -22,8 +22,6 @@ use rules::{Consent, Purpose, RuleSet, Snapshot, StatePath};
 use serde::{Deserialize, Serialize};
 use types::Timestamp;
 
-use super::tenant_system;
-
 /// An operator has asked that the host goes back to the state in which its tenant had it.
 pub(crate) const RETURN: TypedFinding<bool> = TypedFinding::declare(
     Stored::plain(FindingId::RETURN),
@@ -38,7 +36,7 @@ pub(crate) struct Tenancy {
     instance: InstanceId,
     /// The state in which the tenant got the host. `sitectl interlock return` leads back to it.
     pub(crate) state: StatePath,
-    consent: Consent,
+    pub(super) consent: Consent,
 }
 
 impl Tenancy {
@@ -51,16 +49,6 @@ impl Tenancy {
         let Some(instance) = &record.instance else { return Ok(None) };
         let stored = Self::FINDING.read(record)?.map(|found| found.value);
         Ok(stored.filter(|tenancy| tenancy.instance == instance.id))
-    }
-
-    /// True if the host's instance has a stored tenancy, or one that cannot be read.
-    pub(crate) fn may_exist(record: &HostRecord) -> bool {
-        Self::for_host(record) != Ok(None)
-    }
-
-    /// True if the host's tenant has agreed to an interruption, and does not have the host back yet.
-    pub(crate) fn is_interrupted(record: &HostRecord) -> bool {
-        matches!(Self::for_host(record), Ok(Some(tenancy)) if tenancy.consent != Consent::Nothing)
     }
 
     /// Returns the tenancy that replaces an unreadable one from `stored_at`: the tenant uses the host, and has agreed to
@@ -133,54 +121,6 @@ pub(super) fn unreleased_instance(record: &HostRecord) -> Option<&Instance> {
     record.instance.as_ref().filter(|instance| instance.deletion_requested_at.is_none())
 }
 
-/// True if the host's disks can have data of its present tenant.
-pub(crate) fn is_handed_over(record: &HostRecord) -> bool {
-    record.instance.is_some()
-        && (!record.host.use_admin_network || Tenancy::may_exist(record) || is_plainly_in_use(record))
-}
-
-/// True if the host is on its tenant's network, and the site's image may have given way to the tenant's system.
-pub(crate) fn may_have_booted_for_tenant(record: &HostRecord) -> bool {
-    if record.instance.is_none() || record.host.use_admin_network {
-        return false;
-    }
-    let is_restarted = record.started_at().is_some_and(|at| at >= record.network_changed_at());
-    is_restarted || tenant_system::may_run(record) || Tenancy::may_exist(record) || is_plainly_in_use(record)
-}
-
-/// Returns what the interlocks remember, as facts. `snapshot` has all other facts of the host.
-pub(crate) fn tenancy_facts(record: &HostRecord, snapshot: &Snapshot) -> rules::Tenancy {
-    let mut former_tenant = String::new();
-    if snapshot.host.cleaning_due {
-        former_tenant = fleet::FORMER_TENANT.of(record).and_then(|found| found.value).unwrap_or_default();
-    }
-    let Some(instance) = &record.instance else {
-        let former_system_may_run = snapshot.host.cleaning_due && tenant_system::may_run(record);
-        return rules::Tenancy { former_tenant, former_system_may_run, ..Default::default() };
-    };
-    let stored = Tenancy::for_host(record);
-    let in_use = stored != Ok(None) || is_plainly_in_use(record);
-    let mut consent = Consent::Nothing;
-    if instance.deletion_requested_at.is_none() {
-        if let Ok(Some(tenancy)) = stored {
-            consent = tenancy.consent;
-        }
-        if !record.requests.is_empty() {
-            consent = consent.max(Consent::of_open_requests(snapshot));
-        }
-    }
-    let last_restart = snapshot.host.reboot_requested_at.max(snapshot.bmc.power_requested_at);
-    let is_restarted = !record.host.use_admin_network && last_restart >= Some(instance.created_at.micros());
-    rules::Tenancy {
-        in_use,
-        system_may_run: tenant_system::may_run(record),
-        restarted: in_use || is_restarted,
-        consent,
-        former_tenant,
-        former_system_may_run: false,
-    }
-}
-
 /// True if a backup that was restored at this time had the host on its way to its tenant. The last step of that changes
 /// no version, so no DPU can tell whether the tenant has used the host since.
 pub(super) fn was_being_handed_over(record: &HostRecord, restored_at: Timestamp) -> bool {
@@ -194,13 +134,7 @@ pub(super) fn instance_request(record: &HostRecord, kind: RequestKind) -> Option
     record.request(kind).filter(|request| request.at >= instance.created_at)
 }
 
-/// True if the host is in use even if the reconciler has yet to store that: its state has the name under which the
-/// shipped packs give a host to its tenant. That name counts whatever a pack declares.
-fn is_plainly_in_use(record: &HostRecord) -> bool {
-    is_on_tenant_network(record) && Purpose::InUse.is_default_of(record.life.state.as_str())
-}
-
 /// A host without DPUs has no network to switch, so it always counts as on its tenant's network.
-fn is_on_tenant_network(record: &HostRecord) -> bool {
+pub(super) fn is_on_tenant_network(record: &HostRecord) -> bool {
     !record.host.use_admin_network || record.dpus.is_empty()
 }

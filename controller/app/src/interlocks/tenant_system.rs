@@ -19,17 +19,12 @@
 //! - It has been restarted in an operator's quarantine, where it found nothing to boot either, and
 //!   [that quarantine ends](may_run_after_quarantine).
 
-use fleet::{EventKind, FindingId, HostRecord};
+use fleet::{EventKind, HostRecord, TENANT_SYSTEM};
 use rules::{PowerRequest, RuleSet, Snapshot};
-
-/// True if the flag is set, or cannot be read.
-pub(super) fn may_run(record: &HostRecord) -> bool {
-    fleet::TENANT_SYSTEM.is_set(record)
-}
 
 /// True if the flag has to be set. A snapshot is costly, so `snapshot` is called only if the answer depends on it.
 pub(crate) fn may_have_started(record: &HostRecord, rules: &RuleSet, snapshot: impl FnOnce() -> Snapshot) -> bool {
-    if may_run(record) {
+    if TENANT_SYSTEM.is_set(record) {
         return false;
     }
     if record.host.use_admin_network {
@@ -38,7 +33,7 @@ pub(crate) fn may_have_started(record: &HostRecord, rules: &RuleSet, snapshot: i
     let Some(instance) = &record.instance else { return false };
     let snapshot = snapshot();
     // The release can have come after the system's start, and before the evaluation that would have noted that.
-    let ended_at = record.finding(&record.host.id, FindingId::TENANT_SYSTEM).map(|flag| flag.at);
+    let ended_at = TENANT_SYSTEM.of(record).map(|flag| flag.at);
     let is_released_since = ended_at < instance.deletion_requested_at;
     rules.lets_system_start(&snapshot) || (is_released_since && rules.is_in_state_of_use(&snapshot))
 }

@@ -21,29 +21,43 @@ use fleet::{
 };
 use types::Timestamp;
 
-use super::hold::Cause;
+/// Why a host may have a tenant that the database does not know.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Doubt {
+    /// The DPU with this name runs a version that the site never assigned.
+    Fenced(String),
+    /// The primary DPU has not reported since the database was restored.
+    Restored,
+    /// The primary DPU has not reported since the database began empty.
+    EmptyStart,
+}
 
 /// The operator's quarantine of the host is meant for its fenced DPUs, too.
 pub(crate) const FENCED_QUARANTINE: TypedFinding<bool> =
     TypedFinding::declare(Stored::plain(FindingId::FENCED_QUARANTINE), Repair::SetFlag, Times::None, End::Machine);
 
+/// True if the host's fenced DPUs get its quarantine. One that only the backup has may have ended long ago.
+pub(crate) fn is_quarantine_for_fenced(record: &HostRecord) -> bool {
+    record.host.quarantine.is_some() && FENCED_QUARANTINE.is_set(record)
+}
+
 /// Returns why this host may have a tenant that the database does not know: a fenced DPU, a restore, or an empty start.
 /// `undeclared_since` is set if the database began empty and nobody has declared the site new.
-pub(crate) fn unknown_tenant_risk(record: &HostRecord, undeclared_since: Option<Timestamp>) -> Option<Cause> {
+pub(crate) fn unknown_tenant_risk(record: &HostRecord, undeclared_since: Option<Timestamp>) -> Option<Doubt> {
     if let Some(dpu) = record.fenced_dpu() {
-        return Some(Cause::Fenced(dpu.name.clone()));
+        return Some(Doubt::Fenced(dpu.name.clone()));
     }
     // A finding that cannot be read may be a doubt.
-    let Ok(trust) = DatabaseTrust::FINDING.read(record) else { return Some(Cause::Restored) };
+    let Ok(trust) = DatabaseTrust::FINDING.read(record) else { return Some(Doubt::Restored) };
     if let Some(trust) = trust {
         if trust.value == DatabaseTrust::Vouched || has_reported_since(record, trust.at) {
             return None;
         }
-        return Some(Cause::Restored);
+        return Some(Doubt::Restored);
     }
     let has_ever_reported = has_reported_since(record, Timestamp::default());
     if undeclared_since.is_some() && !has_ever_reported {
-        return Some(Cause::EmptyStart);
+        return Some(Doubt::EmptyStart);
     }
     None
 }

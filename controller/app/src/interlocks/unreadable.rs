@@ -49,6 +49,11 @@ impl<'a> Unreadable<'a> {
         })
     }
 
+    /// Identifies the finding in a stored hold.
+    pub(crate) fn key(&self) -> String {
+        format!("{}/{}", self.machine, self.finding.name)
+    }
+
     /// Names the finding and its machine.
     pub(crate) fn name(&self) -> String {
         let machine = self.record.dpu(self.machine).map_or(&self.record.host.name, |dpu| &dpu.name);

@@ -6,7 +6,7 @@ use rules::{Decision, RuleSet};
 use types::Timestamp;
 
 use super::{commit, context::Context, interlocking::intents};
-use crate::interlocks::{Circumstances, Hold, Intent, Tenancy, tenant_hold};
+use crate::interlocks::{Circumstances, Hold, Intent, Possession, tenant_hold};
 
 /// Moves that are followed. The interlocks are asked again before each one that is made.
 const MAX_MOVES: usize = 16;
@@ -19,7 +19,7 @@ pub(super) fn hold_ahead(
     decision: &Decision,
     circumstances: &Circumstances<'_>,
 ) -> Option<Hold> {
-    if !Tenancy::may_exist(record) || record.instance.as_ref()?.deletion_requested_at.is_some() {
+    if !Possession::of(record).is_in_use() {
         return None;
     }
     let (mut ahead, mut decision, now) = (None, decision.clone(), Timestamp::now());

@@ -9,7 +9,7 @@ use proto::site::{Cycle, CyclePhase};
 use rules::{Argument, Purpose, Purposes, RuleSet, StatePath};
 use types::Timestamp;
 
-use crate::{act::JournalEntry, interlocks::Tenancy};
+use crate::{act::JournalEntry, interlocks::Possession};
 
 /// The phase that the installer's own restart counts for.
 pub(crate) const PROVISIONING: &str = "provisioning";
@@ -49,7 +49,7 @@ fn phase(purposes: &Purposes, state: &StatePath, is_released: bool) -> &'static 
 /// The phase that a host is in; `None` while its tenant has it.
 pub(crate) fn phase_of(record: &HostRecord, rules: &RuleSet) -> Option<&'static str> {
     let is_released = record.instance.as_ref().is_some_and(|instance| instance.deletion_requested_at.is_some());
-    let is_in_use = rules.is_for(Purpose::InUse, &record.life.state) || !is_released && Tenancy::may_exist(record);
+    let is_in_use = rules.is_for(Purpose::InUse, &record.life.state) || Possession::of(record).is_in_use();
     (!is_in_use).then(|| phase(rules.purposes(), &record.life.state, is_released))
 }
 

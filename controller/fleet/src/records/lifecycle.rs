@@ -76,6 +76,9 @@ pub struct Outcome {
     pub at: Timestamp,
 }
 
+/// In the `gate` of a hold, the subject follows this.
+const SUBJECT_MARK: &str = " about ";
+
 impl Outcome {
     /// The `gate` of a free host whose periodic work waits for its turn.
     pub const PERIODIC_WORK_GATE: &'static str = "turn:periodic_work";
@@ -86,10 +89,25 @@ impl Outcome {
         format!("interlock:{interlock}:{action}")
     }
 
+    /// Adds to an interlock's `gate` what the hold is about, where a host can be held for several things of one kind.
+    #[must_use]
+    pub fn gate_with_subject(gate: &str, subject: &str) -> String {
+        format!("{gate}{SUBJECT_MARK}{subject}")
+    }
+
     /// The interlock that holds the host, and the action that it holds back.
     #[must_use]
     pub fn interlock(&self) -> Option<(&str, &str)> {
-        self.gate.strip_prefix("interlock:").filter(|_| self.kind == OutcomeKind::Error)?.split_once(':')
+        if self.kind != OutcomeKind::Error {
+            return None;
+        }
+        self.gate.split(SUBJECT_MARK).next()?.strip_prefix("interlock:")?.split_once(':')
+    }
+
+    /// Returns what the interlock's hold is about, if its gate says so.
+    #[must_use]
+    pub fn subject(&self) -> Option<&str> {
+        self.gate.split_once(SUBJECT_MARK).map(|(_, subject)| subject)
     }
 }
 

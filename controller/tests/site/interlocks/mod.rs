@@ -2,6 +2,7 @@
 
 mod budget;
 mod conditions;
+mod custody;
 mod database;
 mod declared;
 mod own_quarantine;

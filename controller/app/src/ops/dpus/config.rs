@@ -12,11 +12,14 @@ use proto::MachineId;
 use store::StoreError;
 use types::Timestamp;
 
-use crate::ops::{
-    caller::{Caller, Permission},
-    context::Operations,
-    error::OpError,
-    restore::fencing::{RunningVersions, fence, fenced, is_quarantine_for_fenced},
+use crate::{
+    interlocks::is_quarantine_for_fenced,
+    ops::{
+        caller::{Caller, Permission},
+        context::Operations,
+        error::OpError,
+        restore::fencing::{RunningVersions, fence, fenced},
+    },
 };
 
 /// What a DPU says about itself when it polls.

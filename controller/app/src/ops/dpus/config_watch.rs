@@ -6,11 +6,13 @@ use fleet::SiteCache;
 use proto::MachineId;
 
 use super::config::config_tag;
-use crate::ops::{
-    caller::{Caller, Permission},
-    context::Operations,
-    error::OpError,
-    restore::fencing::is_quarantine_for_fenced,
+use crate::{
+    interlocks::is_quarantine_for_fenced,
+    ops::{
+        caller::{Caller, Permission},
+        context::Operations,
+        error::OpError,
+    },
 };
 
 /// A hash of the response to a poll. Unlike a tag, it stays the same if a host changes and its configuration does not.

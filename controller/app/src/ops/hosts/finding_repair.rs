@@ -17,8 +17,7 @@ use crate::{
 /// Another unreadable finding needs another call, since the operator has not seen what its repair does.
 pub(super) async fn repair_finding(tx: &mut Tx, record: &HostRecord, now: Timestamp) -> Result<(), OpError> {
     let host = &record.host;
-    // The stored hold has the finding only in its reason, which is also what the operator has read.
-    let named = Unreadable::first(record).filter(|first| record.life.outcome.reason.contains(&first.name()));
+    let named = Unreadable::first(record).filter(|first| record.life.outcome.subject() == Some(&first.key()));
     let Some(unreadable) = named else {
         return Err(OpError::FailedPrecondition(format!("the hold on {} has just changed: look again", host.name)));
     };

@@ -19,8 +19,8 @@ use super::finding_repair::repair_finding;
 use crate::{
     bmc_identity,
     interlocks::{
-        Circumstances, Held, Hold, Intent, Interlock, OperatorPass, RETURN, Retirement, check, is_handed_over,
-        lost_hand_over, unknown_tenant_risk,
+        Circumstances, Custody, Doubt, Held, Hold, Intent, Interlock, OperatorPass, Possession, RETURN, Retirement,
+        Stage, check, lost_hand_over, unknown_tenant_risk,
     },
     ops::{
         caller::{Caller, Permission},
@@ -107,22 +107,22 @@ impl Operations {
         }
         match interlock {
             Interlock::Tenant | Interlock::Budget => give_pass(&mut tx, caller, &record, action, now).await?,
-            Interlock::Database
-                if lost_hand_over::is_open(&record)
-                    && unknown_tenant_risk(&record, self.store.undeclared_since()).is_none() =>
-            {
-                // The new version also tells the budget that this hand-over is not from before the restore.
-                let on_admin_network = lost_hand_over::was_on_admin_network(&record);
-                let version = host.desired_network_version;
-                tx.set_host_network(&host.id, version, on_admin_network, host.quarantine.as_ref(), now).await?;
-                tx.remove_finding(&host.id, FindingId::LOST_HAND_OVER).await?;
-            }
-            Interlock::Database => {
-                if let Some(dpu) = record.fenced_dpu() {
-                    return Err(refused(&format!("has a fenced DPU: `sitectl dpu accept {}` lets it go on", dpu.name)));
+            Interlock::Database => match Custody::of(&record, self.store.undeclared_since()) {
+                Custody::Known(Possession::Tenant {
+                    stage: Stage::LostHandOver { was_on_admin_network, .. }, ..
+                }) => {
+                    // The new version also tells the budget that this hand-over is not from before the restore.
+                    let version = host.desired_network_version;
+                    tx.set_host_network(&host.id, version, was_on_admin_network, host.quarantine.as_ref(), now).await?;
+                    tx.remove_finding(&host.id, FindingId::LOST_HAND_OVER).await?;
                 }
-                tx.put_finding(&host.id, &DatabaseTrust::FINDING.finding(&DatabaseTrust::Vouched, now)).await?;
-            }
+                Custody::Unknown(Doubt::Fenced(dpu)) => {
+                    return Err(refused(&format!("has a fenced DPU: `sitectl dpu accept {dpu}` lets it go on")));
+                }
+                Custody::Unknown(Doubt::Restored | Doubt::EmptyStart) | Custody::Known(_) => {
+                    tx.put_finding(&host.id, &DatabaseTrust::FINDING.finding(&DatabaseTrust::Vouched, now)).await?;
+                }
+            },
             Interlock::Fleet => {
                 let pass = Retirement::Passed { step: action.to_owned() };
                 tx.put_finding(&host.id, &pass.finding(now)).await?;
@@ -131,7 +131,7 @@ impl Operations {
             Interlock::Wipe => {
                 waive_wipe(&mut tx, caller, &record, now).await?;
                 // The data of an instance that is still there has no flag that the waiver could clear.
-                if is_handed_over(&record) {
+                if Possession::of(&record).is_handed_over() {
                     give_pass(&mut tx, caller, &record, action, now).await?;
                 }
             }

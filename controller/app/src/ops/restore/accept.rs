@@ -4,12 +4,9 @@ use fleet::{Dpu, HeldVersions, Holding, HostRecord, InstanceInterface};
 use store::Tx;
 use types::Timestamp;
 
-use super::{
-    fencing::{is_quarantine_for_fenced, unfence},
-    holdings::differs_only_by_rollouts,
-};
+use super::{fencing::unfence, holdings::differs_only_by_rollouts};
 use crate::{
-    interlocks::lost_hand_over,
+    interlocks::{is_quarantine_for_fenced, lost_hand_over},
     network::{OPERATOR, dpu_name, give_dpu_addresses, rivals_of_vpc},
     ops::{
         caller::{Caller, Permission},

@@ -83,11 +83,6 @@ pub(in crate::ops) async fn fence(
     Ok(())
 }
 
-/// Whether the host's fenced DPUs get its quarantine. One that only the backup has may have ended long ago.
-pub(in crate::ops) fn is_quarantine_for_fenced(record: &HostRecord) -> bool {
-    record.host.quarantine.is_some() && crate::interlocks::FENCED_QUARANTINE.is_set(record)
-}
-
 /// Ends the fencing of a DPU. Its host gets a network version above the one that the DPU runs.
 pub(in crate::ops) async fn unfence(
     tx: &mut Tx,

@@ -103,7 +103,7 @@ impl Questions {
     pub(super) fn hold(&self, context: &Context, record: &HostRecord) -> Option<Hold> {
         let risk = if self.is_empty() { None } else { unknown_tenant_risk(record, context.store.undeclared_since()) };
         let doubt = || self.in_doubt(record).iter().find_map(|machine| bmc_identity::login(record, machine).err());
-        let cause = risk.or_else(|| doubt().map(|doubt| Cause::OtherMachine(doubt.to_string())))?;
+        let cause = risk.map(Cause::Doubt).or_else(|| doubt().map(|doubt| Cause::OtherMachine(doubt.to_string())))?;
         Some(Hold { action: "reads of the BMC", cause })
     }
 
