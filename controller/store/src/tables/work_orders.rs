@@ -3,7 +3,7 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use fleet::{
-    DpuLifecycleState, Finding, FindingId, StateVisit, WorkEnd, WorkLease, WorkOrder, WorkResult, ids::WorkOrderId,
+    DpuLifecycleState, StateVisit, WITHDRAWN_LEASE, WorkEnd, WorkLease, WorkOrder, WorkResult, ids::WorkOrderId,
 };
 use proto::{ConfigVersion, MachineId};
 use types::Timestamp;
@@ -122,6 +122,14 @@ impl Tx {
         rows.iter().map(|row| read(&Row(row))).collect()
     }
 
+    /// Keeps the host from tenants until `until`, unless another withdrawn lease does so for longer.
+    async fn note_withdrawn_lease(&mut self, host: &MachineId, until: Timestamp, now: Timestamp) -> Result<()> {
+        let findings = self.findings(host).await?;
+        let stored = findings.iter().find(|finding| finding.is(WITHDRAWN_LEASE.id()));
+        let stored_end = stored.and_then(|finding| WITHDRAWN_LEASE.decode(finding).ok()).unwrap_or_default();
+        self.put_unless_unreadable(host, &WITHDRAWN_LEASE, &stored_end.max(until.micros()), now).await
+    }
+
     /// Withdraws the open orders of a host whose visit has ended with a transition.
     pub(crate) async fn withdraw_work(
         &mut self,
@@ -135,8 +143,7 @@ impl Tx {
                 if order.line.name.starts_with(rules::SITE_ORDERS)
                     && let Some(lease) = order.holder(now)
                 {
-                    self.put_finding(host, &Finding::new(FindingId::WITHDRAWN_LEASE, lease.until.micros(), now))
-                        .await?;
+                    self.note_withdrawn_lease(host, lease.until, now).await?;
                 }
                 order.end = Some(WorkEnd { result: WorkResult::Withdrawn, at: now });
                 self.store_work(&order).await?;

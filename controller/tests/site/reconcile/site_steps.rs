@@ -223,6 +223,19 @@ async fn no_tenant_gets_a_host_during_the_lease_of_a_withdrawn_order() {
 }
 
 #[tokio::test]
+async fn a_withdrawn_lease_does_not_shorten_an_earlier_one() {
+    let site = site_with(example("burn_in")).await;
+    label(&site, "burn_in", "yes").await;
+    reason(&site).await;
+    take_order(&site).await;
+    let next_week = controller::Timestamp::now().after(std::time::Duration::from_secs(7 * 86_400)).micros();
+    site.put_raw_finding(&host(1), "work.withdrawn_lease", next_week).await;
+    site.put_in_state(&host(1), "Ready").await;
+    assert_eq!(orders(&site).await, [""; 0]);
+    assert_eq!(site.raw_finding(&host(1), "work.withdrawn_lease").await, next_week);
+}
+
+#[tokio::test]
 async fn a_failure_opens_one_ticket() {
     let site = site_with(example("ticket")).await;
     fail_validation(&site).await;
