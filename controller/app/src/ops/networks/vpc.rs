@@ -105,7 +105,7 @@ impl Operations {
         let cached = self.store.cached().await?;
         let is_new = cached_vpc(&cached.networks(), caller, &request.name).is_none();
         if is_new {
-            check_prefixes_of_tenant(&cached, caller, &tenant, prefixes.len())?;
+            check_prefixes_of_tenant(&cached, caller, tenant, prefixes.len())?;
         }
         let (mut tx, cache) = self.begin_counting(caller).await?;
         let owner = self.admit_tenant(&mut tx, caller, tenant.as_str()).await?;
@@ -117,7 +117,7 @@ impl Operations {
             tx.confirm().await?;
             return Ok(earlier);
         }
-        check_prefixes_of_tenant(&cache, caller, &tenant, prefixes.len())?;
+        check_prefixes_of_tenant(&cache, caller, tenant, prefixes.len())?;
         let being_deleted = prefixes_being_deleted(&cache, tenant);
         check_not_being_deleted(&prefixes, &being_deleted)?;
         let holder = Holder::vpc(&name, tenant.as_str(), virtualization);
