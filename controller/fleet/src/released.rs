@@ -3,11 +3,13 @@
 //! Neither a host's record nor the cache knows the active pack, so the items on updates cannot ask for its purposes.
 
 use rules::Purposes;
+use serde::{Serialize, de::DeserializeOwned};
 
 use crate::{
+    boot::{BootRecord, OFFERED, RUNNING},
     cache::{SiteCache, SiteStats},
     network::SiteNetwork,
-    records::HostRecord,
+    records::{End, FindingId, HostRecord, Repair, Stored, Times, TypedFinding},
 };
 
 impl HostRecord {
@@ -49,4 +51,34 @@ impl SiteNetwork {
         faults.extend(self.claims().overlaps().iter().map(ToString::to_string));
         faults
     }
+}
+
+impl<T: Serialize + DeserializeOwned> TypedFinding<T> {
+    /// The key with this name, which nothing else may have. Its value is stored as JSON text.
+    #[deprecated(note = "use `declare` with `Stored::named`")]
+    #[must_use]
+    pub const fn named(name: &'static str) -> Self {
+        Self::declare(Stored::named(name), Repair::FIND_AGAIN, Times::None, End::Machine)
+    }
+
+    /// Returns the key of a finding whose value is a string that contains JSON.
+    #[deprecated(note = "use `declare` with `Stored::text`")]
+    #[must_use]
+    pub const fn text(id: FindingId) -> Self {
+        Self::declare(Stored::text(id), Repair::FIND_AGAIN, Times::None, End::Machine)
+    }
+
+    /// Returns the key of a finding whose value is plain JSON.
+    #[deprecated(note = "use `declare` with `Stored::plain`")]
+    #[must_use]
+    pub const fn plain(id: FindingId) -> Self {
+        Self::declare(Stored::plain(id), Repair::FIND_AGAIN, Times::None, End::Machine)
+    }
+}
+
+impl BootRecord<'_> {
+    /// The findings that end with a tenant, who may have found the identity in the host's memory.
+    #[deprecated(note = "these findings are declared with `End::Instance`")]
+    pub const UNTIL_RELEASE: [FindingId; 4] =
+        [FindingId::BOOT_TOKEN, FindingId::IMAGE_CERTIFICATE, OFFERED.id(), RUNNING.id()];
 }

@@ -94,11 +94,6 @@ impl Pinned {
 pub struct BootRecord<'a>(&'a HostRecord);
 
 impl<'a> BootRecord<'a> {
-    /// The findings that end with a tenant, who may have found the identity in the host's memory.
-    #[deprecated(note = "these findings are declared with `End::Instance`")]
-    pub const UNTIL_RELEASE: [FindingId; 4] =
-        [FindingId::BOOT_TOKEN, FindingId::IMAGE_CERTIFICATE, OFFERED.id(), RUNNING.id()];
-
     /// That of a host.
     #[must_use]
     pub fn of(record: &'a HostRecord) -> Self {

@@ -80,27 +80,6 @@ impl<T: Serialize + DeserializeOwned> TypedFinding<T> {
         Self { about: About::Dpus, ..self }
     }
 
-    /// The key with this name, which nothing else may have. Its value is stored as JSON text.
-    #[deprecated(note = "use `declare` with `Stored::named`")]
-    #[must_use]
-    pub const fn named(name: &'static str) -> Self {
-        Self::declare(Stored::named(name), Repair::FIND_AGAIN, Times::None, End::Machine)
-    }
-
-    /// Returns the key of a finding whose value is a string that contains JSON.
-    #[deprecated(note = "use `declare` with `Stored::text`")]
-    #[must_use]
-    pub const fn text(id: FindingId) -> Self {
-        Self::declare(Stored::text(id), Repair::FIND_AGAIN, Times::None, End::Machine)
-    }
-
-    /// Returns the key of a finding whose value is plain JSON.
-    #[deprecated(note = "use `declare` with `Stored::plain`")]
-    #[must_use]
-    pub const fn plain(id: FindingId) -> Self {
-        Self::declare(Stored::plain(id), Repair::FIND_AGAIN, Times::None, End::Machine)
-    }
-
     /// Its id, to remove it.
     #[must_use]
     pub const fn id(&self) -> FindingId {
