@@ -363,15 +363,4 @@ impl Site {
         self.say(&format!("an old report of {name} arrives"), report.network_config_version());
         self.deliver(report).await.map(drop)
     }
-
-    /// An answer that is no success. Without a fault, the controller owes a better one.
-    pub(crate) fn refused(&self, what: &str, status: &Status) -> Result<()> {
-        self.say(&format!("{what} is refused: {:?}", status.code()), status.message());
-        ensure!(!status.message().contains(SECRET), "the refusal of {what} tells a secret: {status}");
-        ensure!(
-            !matches!(status.code(), Code::Internal | Code::Unknown | Code::DataLoss),
-            "the controller has an error of its own about {what}: {status}"
-        );
-        Ok(())
-    }
 }

@@ -147,6 +147,7 @@ impl Site {
         let unconfirmed = Vec::from_iter(answer.unconfirmed.iter().map(|one| format!("{} {}", one.dpu, one.why)));
         self.say(if answer.resumed { "the site is resumed" } else { "the site stays paused" }, &unconfirmed.join(", "));
         if answer.resumed {
+            self.note_acceptance();
             self.world.recovery.next_steps = answer.next_steps;
         }
         Ok(())

@@ -25,6 +25,9 @@ impl Site {
         if self.world.recovery.lost_hand_overs.contains(&at) {
             text += ", after the database has gone back to before its hand-over";
         }
+        if self.world.recovery.lost_installations.contains(&at) {
+            text += ", after the database has gone back during its installation";
+        }
         if self.world.recovery.accepted_hosts.contains(&at) {
             text += ", after an operator has accepted its fenced DPU";
         }
@@ -32,6 +35,14 @@ impl Site {
             text += ", while its DPU runs what a lost database gave it";
         }
         text
+    }
+
+    /// Returns the end of a sentence that names a host's real power and its state.
+    pub(crate) fn whereabouts(&self, at: usize) -> String {
+        let host = &self.hosts[at];
+        let power = if self.machines.with(&host.bmc, |machine| machine.on) { "on" } else { "off" };
+        let state = self.truth.host(&host.id).map_or("no state", |record| record.life.state.as_str());
+        format!(", while the host is {power} in {state}")
     }
 
     /// Whether the site may leave a host's requests waiting: during a pause or a hold, or because of wrong rules.
@@ -118,6 +129,7 @@ impl Site {
             self.world.rule_edits.wrong_moves.remove(&at);
             self.world.recovery.accepted_hosts.remove(&at);
             self.world.recovery.lost_hand_overs.remove(&at);
+            self.world.recovery.lost_installations.remove(&at);
         }
     }
 }

@@ -75,7 +75,12 @@ impl Site {
         for _ in 0..ATTEMPTS {
             match self.watch(call()).await {
                 Ok(answer) if answer.get_ref().refusal.contains(OUT_OF_REAL_TIME) => {}
-                Ok(answer) => return Ok(Some(answer.into_inner())),
+                Ok(answer) => {
+                    if answer.get_ref().applied {
+                        self.note_acceptance();
+                    }
+                    return Ok(Some(answer.into_inner()));
+                }
                 Err(status) => return self.refused(what, &status).map(|()| None),
             }
         }

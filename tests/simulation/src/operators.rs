@@ -56,11 +56,7 @@ impl Site {
     ) -> Result<()> {
         let answer = self.call(order).await?;
         self.was_operated = true;
-        match answer {
-            Ok(_) => self.say(what, ""),
-            Err(status) => self.refused(what, &status)?,
-        }
-        Ok(())
+        self.answered(what, answer).map(drop)
     }
 
     pub(crate) async fn operator_acts(&mut self) -> Result<()> {

@@ -24,6 +24,8 @@ impl Site {
             let (host, operators) = (HostRef { host: name.clone() }, operators.clone());
             let order = async move { operators.restore_host(Request::new(host)).await };
             self.request(&format!("{name} may come back"), order).await?;
+            // A database that has gone back can lack a host without knowing of any deletion.
+            self.expect_refusal("there is no deleted host");
         }
         let request = AddHostsRequest { hosts: vec![spec] };
         let order = async move { operators.add_hosts(Request::new(request)).await };

@@ -23,6 +23,7 @@ use tokio::sync::mpsc;
 use tonic::Request;
 
 use crate::{
+    answers::Answers,
     bmc::Machines,
     carelessness::Carelessness,
     clock::Clock,
@@ -74,6 +75,8 @@ pub(crate) struct Site {
     pub(crate) suspicions: RefCell<Suspicions>,
     /// The violations that nobody has taken yet.
     pub(crate) violations: RefCell<Vec<Violation>>,
+    /// The answers to the event or the runbook that a year is carrying out. At other times none are collected.
+    pub(crate) answers: RefCell<Option<Answers>>,
     pub(crate) hosts: Vec<Host>,
     pub(crate) dpus: Vec<Dpu>,
     /// Reports that are still on their way.
@@ -209,6 +212,7 @@ impl Site {
             world,
             suspicions: RefCell::default(),
             violations: RefCell::default(),
+            answers: RefCell::default(),
             hosts,
             dpus,
             mail: Vec::new(),

@@ -231,11 +231,8 @@ impl Site {
         };
         let (forge, request) =
             (self.controller.forge.clone(), InstanceReleaseRequest { id: Some(id), ..Default::default() });
-        match self.call(async move { forge.release_instance(Request::new(request)).await }).await? {
-            Ok(_) => self.say(&what, ""),
-            Err(status) => self.refused(&what, &status)?,
-        }
-        Ok(())
+        let answer = self.call(async move { forge.release_instance(Request::new(request)).await }).await?;
+        self.answered(&what, answer).map(drop)
     }
 
     /// An instance may be shown wrongly for a moment only, so those that a DPU does not run yet are looked at all the time.

@@ -46,6 +46,10 @@ pub(crate) enum Check {
     Idle,
     /// What the runbooks say brings a sound host back.
     Runbook,
+    /// The site accepts each step of a runbook.
+    Step,
+    /// A request that was told to try again later is accepted once the site is at rest.
+    TryAgain,
     /// The site comes to rest.
     Rest,
 }

@@ -40,6 +40,45 @@ fn an_entry_fails_once_its_fault_no_longer_shows() {
 }
 
 #[test]
+fn a_start_that_is_told_to_wait_is_repeated_at_rest() {
+    let script = "events:
+        - tenants: {do: create_server, tenant: amber, name: a, host: 1}
+        - rest
+        - tenants: {do: stop, tenant: amber, name: a}
+        - tenants: {do: start, tenant: amber, name: a}";
+    let outcome = live_script(script).unwrap();
+    assert_eq!(outcome.counts.get("requests repeated at rest"), Some(&1), "{outcome}");
+    assert!(outcome.failures.is_empty() && !outcome.to_string().contains("Never accepted"), "{outcome}");
+}
+
+#[test]
+fn the_report_lists_only_the_kinds_of_requests_that_were_never_accepted() {
+    let script = "events:
+        - tenants: {do: create_server, tenant: amber, name: a, vpc: none}
+        - tenants: {do: create_server, tenant: amber, name: a}
+        - tenants: {do: delete_vpc, tenant: amber, name: none}
+        - tenants: {do: delete_vpc, tenant: blue, name: none}";
+    let report = live_script(script).unwrap().to_string();
+    let listed = Vec::from_iter(report.lines().filter_map(|line| line.strip_prefix("Never accepted: ")));
+    assert_eq!(listed.len(), 1, "{report}");
+    assert!(listed[0].starts_with("the event `tenants: delete_vpc` (2×). blue deletes VPC none: "), "{report}");
+}
+
+#[test]
+fn the_site_accepts_the_waiver_of_each_harmless_fault() {
+    let mut script = "events:\n".to_owned();
+    for host in [1, 2] {
+        for part in ["fan", "drive", "power_supply"] {
+            script += &format!("- hardware: {{do: fail, host: {host}, part: {part}, how: warning}}\n");
+        }
+    }
+    script += "- jump: 3600\n- wait: 90\n- hardware: {do: waive, host: 1}\n- hardware: {do: waive, host: 2}";
+    let outcome = live_script(&script).unwrap();
+    assert_eq!(outcome.counts.get("faults waived"), Some(&6), "{outcome}");
+    assert!(outcome.failures.is_empty(), "{outcome}");
+}
+
+#[test]
 fn an_own_pack_that_offers_leaking_hosts_is_found_out() {
     let dir = testbed::test_dir();
     let pack = dir.path().join("pack");

@@ -44,8 +44,9 @@ pub(super) fn judge(site: &Site, shown: &Shown) {
         if server.shown.power == "off" && is_on(site, server) {
             suspect("the power", NOTICE_GRACE, "its host is on");
         }
-        if !server.is_said_to_run() && !has_cause_to_wait(site, server) {
-            suspect("the recovery", RECOVERY_GRACE, "nothing keeps it from running");
+        if !server.is_said_to_run() && !has_cause_to_wait(site, server, shown) {
+            let truth = format!("nothing keeps it from being ready{}", site.whereabouts(server.at));
+            suspect("the recovery", RECOVERY_GRACE, &truth);
         }
     }
 }
@@ -79,13 +80,15 @@ fn stale_words(site: &Site, server: &Server) -> Option<&'static str> {
     causes.into_iter().find(|(words, lasts)| server.is_told(words) && !lasts).map(|(words, _)| words)
 }
 
-fn has_cause_to_wait(site: &Site, server: &Server) -> bool {
+fn has_cause_to_wait(site: &Site, server: &Server, shown: &Shown) -> bool {
     let at = server.at;
     // A restore marks unfinished installations as failed (docs/recovery.md).
     let was_restored = site.world.recovery.replacements > server.created.replacements;
     let may_have_failed = was_restored || site.world.disks.spoiled.contains(&server.id);
     let is_silent = is_on(site, server) && has_obstacle(site, at);
-    server.is_stopped
+    // A stop explains only that a server is off. It does not explain that the site never ends its work on the host.
+    let awaits_start = server.is_stopped && shown.hosts[at].as_ref().is_some_and(|host| host.is_for("in_use"));
+    awaits_start
         || is_silent
         || site.world.tenants.quarantined.contains(&at)
         || has_fabric_trouble(site, at)

@@ -7,10 +7,11 @@ use anyhow::{Context as _, Result, bail};
 
 use super::{
     details,
-    events::Event,
+    events::{Event, recovery::RecoveryEvent},
     idleness::Idleness,
     offers::{FreeFleet, judge_hosts},
     operator::Operator,
+    refusals::{Deferred, Refusals, listen},
     shown::Shown,
     topics::{self, TOPICS},
 };
@@ -30,6 +31,7 @@ const REST_LIMIT: Duration = Duration::from_secs(6 * 3_600);
 pub(super) struct Life {
     pub(super) site: Site,
     pub(super) idleness: Idleness,
+    pub(super) refusals: Refusals,
     operator: Operator,
     free_fleet: FreeFleet,
     ticks: u32,
@@ -45,6 +47,7 @@ impl Life {
         Self {
             site,
             idleness: Idleness::default(),
+            refusals: Refusals::default(),
             operator: Operator::default(),
             free_fleet: FreeFleet::default(),
             ticks: 0,
@@ -76,13 +79,27 @@ impl Life {
             Event::Wait(seconds) => self.wait(Duration::from_secs((*seconds).into())).await,
             Event::Rest => self.rest().await,
             Event::Jump(seconds) => self.jump(Duration::from_secs((*seconds).into())).await,
-            _ => {
-                topics::happen(&mut self.site, event).await?;
-                self.site.count("events");
-                self.site.was_operated = true;
-                self.site.end_step().await
-            }
+            _ => self.carry_out(event, None).await,
         }
+    }
+
+    /// Repeats an event that was told to try again later. The site has to be at rest.
+    pub(super) async fn repeat(&mut self, deferred: &Deferred) -> Result<()> {
+        self.site.say(&format!("again at rest: {}", deferred.event), "");
+        self.carry_out(&deferred.event, Some(deferred)).await
+    }
+
+    async fn carry_out(&mut self, event: &Event, repeats: Option<&Deferred>) -> Result<()> {
+        listen(&self.site);
+        topics::happen(&mut self.site, event).await?;
+        match (event, repeats) {
+            (_, Some(deferred)) => self.refusals.judge_repetition(&self.site, deferred),
+            (Event::Recovery(RecoveryEvent::Recover), None) => self.refusals.judge_steps(&self.site, &event.kind()),
+            (_, None) => self.refusals.judge_event(&self.site, event),
+        }
+        self.site.count("events");
+        self.site.was_operated = true;
+        self.site.end_step().await
     }
 
     async fn wait(&mut self, time: Duration) -> Result<()> {
@@ -93,7 +110,25 @@ impl Life {
         Ok(())
     }
 
+    /// Lets the site come to rest, and repeats the events that had to wait.
     async fn rest(&mut self) -> Result<()> {
+        self.wait_for_rest().await?;
+        let after_pause = std::mem::take(&mut self.refusals.after_pause);
+        for event in &after_pause {
+            self.site.say(&format!("again after the pause: {event}"), "");
+            self.carry_out(event, None).await?;
+        }
+        if !after_pause.is_empty() {
+            self.wait_for_rest().await?;
+        }
+        for deferred in std::mem::take(&mut self.refusals.deferred) {
+            self.repeat(&deferred).await?;
+            self.wait_for_rest().await?;
+        }
+        Ok(())
+    }
+
+    async fn wait_for_rest(&mut self) -> Result<()> {
         let limit = self.lived() + REST_LIMIT;
         self.quiet_rounds = 0;
         while self.quiet_rounds < QUIET_ROUNDS {
@@ -137,7 +172,9 @@ impl Life {
     /// The world's own actors act, and then the controller's drivers.
     pub(super) async fn take_turns(&mut self) -> Result<()> {
         for topic in TOPICS {
+            listen(&self.site);
             topic.tick(&mut self.site).await?;
+            self.refusals.judge_steps(&self.site, &format!("the routine of `{}`", topic.name()));
         }
         self.site.run_drivers().await?;
         self.site.run_watches().await?;
@@ -164,7 +201,7 @@ impl Life {
         suspect_unrest(site, &shown);
         site.suspicions.get_mut().end_round(ROUND);
 
-        self.operator.look(site, &shown, ROUND).await?;
+        self.operator.look(site, &shown, ROUND, &mut self.refusals).await?;
         let undecided = site.suspicions.get_mut().undecided();
         match undecided.or_else(|| self.operator.open_alert(site)) {
             Some(unrest) => {

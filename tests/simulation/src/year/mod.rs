@@ -6,6 +6,7 @@
 //! life                    lets time pass: ticks, rounds of the judge, rest and jumps
 //! offers, idleness        judge which hosts can be rented, and which should be
 //! details                 judges what tenants are told, against the troubles of all topics
+//! refusals                judges whether requests get through
 //! operator                reads the alerts, and follows their runbooks
 //! topics                  lists the topics, each of which has a folder with its events' effects and its checks
 //! topic, events, shown    what a topic is, what can happen, and what the product says of its hosts
@@ -26,6 +27,7 @@ mod plan;
 #[cfg(test)]
 mod planted;
 mod recovery;
+mod refusals;
 mod rollouts;
 mod rule_edits;
 mod scene;

@@ -6,7 +6,11 @@ use anyhow::Result;
 use proto::site::{HostRef, site_server::Site as _};
 use tonic::Request;
 
-use super::{shown::Shown, topics::TOPICS};
+use super::{
+    refusals::{Refusals, listen},
+    shown::Shown,
+    topics::TOPICS,
+};
 use crate::site::Site;
 
 /// The operator acts on an alert that has lasted for this long, and again at this interval.
@@ -24,7 +28,13 @@ pub(super) struct Operator(BTreeMap<(usize, String), OpenAlert>);
 
 impl Operator {
     /// Reads the alerts, a time after the last look, and acts on those that are due.
-    pub(super) async fn look(&mut self, site: &mut Site, shown: &Shown, since_last: Duration) -> Result<()> {
+    pub(super) async fn look(
+        &mut self,
+        site: &mut Site,
+        shown: &Shown,
+        since_last: Duration,
+        refusals: &mut Refusals,
+    ) -> Result<()> {
         let mut former = std::mem::take(&mut self.0);
         for (at, host) in shown.hosts.iter().enumerate() {
             let Some(host) = host else { continue };
@@ -33,7 +43,9 @@ impl Operator {
                 let mut alert = former.remove(&key).unwrap_or_default();
                 alert.waited += since_last;
                 if alert.waited >= DELAY {
+                    listen(site);
                     follow_runbook(site, shown, at, name).await?;
+                    refusals.judge_steps(site, &format!("the runbook of `{name}`"));
                     alert = OpenAlert { waited: Duration::ZERO, was_followed: true };
                 }
                 self.0.insert(key, alert);

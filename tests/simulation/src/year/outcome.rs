@@ -5,6 +5,7 @@ use std::{collections::BTreeMap, fmt, time::Duration};
 use super::{
     events::Event,
     idleness::{Idleness, hours},
+    refusals::Tallies,
 };
 use crate::{known_faults::KnownFaults, violation::Violation};
 
@@ -28,6 +29,7 @@ pub struct YearOutcome {
     pub counts: BTreeMap<&'static str, u64>,
     known: BTreeMap<String, Met>,
     pub(super) idleness: Idleness,
+    pub(super) tallies: Tallies,
     pub(super) elapsed: Duration,
     pub(super) lived: Duration,
 }
@@ -57,7 +59,7 @@ impl fmt::Display for YearOutcome {
         let days = hours(self.elapsed) / 24.0;
         let counts: Vec<String> = self.counts.iter().map(|(what, count)| format!("{count} {what}")).collect();
         writeln!(f, "{days:.1} days, of which {:.1} hours with every poll: {}.", hours(self.lived), counts.join(", "))?;
-        write!(f, "{}", self.idleness)?;
+        write!(f, "{}{}", self.idleness, self.tallies)?;
         for (id, Met { title, first_episode, violations }) in &self.known {
             write!(f, "\nKnown fault {id} ({violations}×, first in episode {first_episode}): {title}")?;
         }

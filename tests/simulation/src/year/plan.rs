@@ -122,6 +122,7 @@ impl YearPlan {
         outcome.elapsed = life.site.clock.elapsed();
         outcome.lived = life.lived();
         outcome.idleness = life.idleness;
+        outcome.tallies = life.refusals.tallies;
         Ok(outcome)
     }
 

@@ -36,7 +36,7 @@ const FREE: usize = 3;
 const LONGEST_GRACE: Duration = Duration::from_secs(3 * 3_600);
 
 /// The faults stay, so each is planted after those whose cases it would spoil.
-const CHECKS: [Check; 20] = [
+const CHECKS: [Check; 22] = [
     Check::Token,
     Check::Belongings,
     Check::Proof,
@@ -57,6 +57,8 @@ const CHECKS: [Check; 20] = [
     Check::Rollout,
     Check::Watched,
     Check::Rest,
+    Check::Step,
+    Check::TryAgain,
 ];
 
 async fn happen(life: &mut Life, json: &str) -> Result<()> {
@@ -67,10 +69,10 @@ fn upload(site: &Site, at: usize, file: File) {
     site.machines.with(&site.hosts[at].bmc, |machine| machine.board.as_mut().map(|board| board.install(file)));
 }
 
-/// Raises an alert that blocks allocations, and of which the simulated operator knows no runbook.
-async fn withhold(site: &Site, at: usize) -> Result<()> {
+/// Raises an alert that blocks allocations, from a source of which the simulated operator does not know.
+async fn withhold(site: &Site, at: usize, probe: &str) -> Result<()> {
     let classifications = vec!["PreventAllocations".to_owned()];
-    let alert = HealthProbeAlert { id: "StaleAgentVersion".to_owned(), classifications, ..Default::default() };
+    let alert = HealthProbeAlert { id: probe.to_owned(), classifications, ..Default::default() };
     let report = HealthReport { source: "riddle".to_owned(), alerts: vec![alert], ..Default::default() };
     let request = InsertMachineHealthReportRequest {
         machine_id: Some((&site.hosts[at].id).into()),
@@ -160,7 +162,7 @@ async fn plant(life: &mut Life, check: Check) -> Result<&'static str> {
         Check::FreeFleet => {
             site.world.orders.power.clear();
             for at in (0..site.hosts.len()).filter(|at| ![AMBER, BLUE].contains(at)) {
-                withhold(site, at).await?;
+                withhold(site, at, "StaleAgentVersion").await?;
             }
             "free hosts is on offer any more"
         }
@@ -180,6 +182,20 @@ async fn plant(life: &mut Life, check: Check) -> Result<&'static str> {
             "has not been read for half an hour"
         }
         Check::Rest => "a rollout is still running",
+        Check::Step => {
+            withhold(site, FREE, "TenantReportedIssue").await?;
+            "a step of the runbook of `TenantReportedIssue` is refused"
+        }
+        Check::TryAgain => {
+            // The rules never run, so the stop stays open and holds the start up. A stop that ends a restart is stored
+            // even though an earlier fault has turned the host off.
+            happen(life, r#"{"tenants": {"do": "restart", "tenant": "amber", "name": "web"}}"#).await?;
+            happen(life, r#"{"tenants": {"do": "stop", "tenant": "amber", "name": "web"}}"#).await?;
+            happen(life, r#"{"tenants": {"do": "start", "tenant": "amber", "name": "web"}}"#).await?;
+            let deferred = life.refusals.deferred.pop().context("a start that has to wait")?;
+            life.repeat(&deferred).await?;
+            "is refused at rest"
+        }
     })
 }
 

@@ -36,7 +36,7 @@ pub(crate) enum HardwareEvent {
     MoveBmc { host: usize },
     /// The host's tenant gives itself an account on the BMC.
     AddAccount { host: usize },
-    /// An operator waives the faults that do no harm: warnings, and that of the empty bay.
+    /// An operator waives the warnings of fans, drives and power supplies, which do no harm.
     Waive { host: usize },
     /// An operator takes the host or its rack out of service.
     Cordon {

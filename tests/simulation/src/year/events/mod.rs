@@ -34,6 +34,17 @@ pub(crate) enum Event {
     Tenants(tenants::TenantEvent),
 }
 
+impl Event {
+    /// Names its topic and what it does, as a script spells them.
+    pub(crate) fn kind(&self) -> String {
+        let json = serde_json::to_value(self).unwrap_or_default();
+        match json.as_object().and_then(|event| event.iter().next()) {
+            Some((topic, fields)) => format!("the event `{topic}: {}`", fields["do"].as_str().unwrap_or_default()),
+            None => self.to_string(),
+        }
+    }
+}
+
 macro_rules! from_topics {
     ($($variant:ident($event:ty)),*) => {$(
         impl From<$event> for Event {

@@ -63,6 +63,8 @@ async fn settle_absent_managers(site: &mut Site) -> Result<()> {
         let operators = site.controller.operators.clone();
         let deletion = operators.delete_subnet_manager(Request::new(SubnetManagerRef { guid: manager.guid }));
         site.request("an operator deletes a subnet manager that is gone", deletion).await?;
+        // The status lists a deleted manager until the fabric's next pass, and several hosts can have the alert.
+        site.expect_refusal("there is no subnet manager");
     }
     Ok(())
 }

@@ -98,10 +98,10 @@ async fn apply_updates(site: &mut Site, at: usize) -> Result<()> {
     let request = InstancePowerRequest { instance_id, apply_updates_on_reboot: true, ..Default::default() };
     let what = format!("the tenant of {} restarts it with updates", site.hosts[at].name);
     let forge = site.controller.forge.clone();
-    if let Err(status) = site.call(forge.invoke_instance_power(Request::new(request))).await? {
-        return site.refused(&what, &status);
+    let answer = site.call(forge.invoke_instance_power(Request::new(request))).await?;
+    if site.answered(&what, answer)?.is_none() {
+        return Ok(());
     }
-    site.say(&what, "");
     if let Some(rental) = site.careless.as_mut().and_then(|careless| careless.rentals.get_mut(&id)) {
         rental.has_booted = false;
         rental.is_handed_over = false;

@@ -1,7 +1,7 @@
 //! What the manual tells an operator to do about failed updates, hosts that do not boot, and pending bundles.
 
 use anyhow::{Error, Result};
-use proto::site::{HostRef, ResumeFirmwareUpdatesRequest, site_server::Site as _};
+use proto::site::{HostRef, ListFirmwareRequest, ResumeFirmwareUpdatesRequest, site_server::Site as _};
 use tonic::Request;
 use types::measured_boot::{Bundle, BundleState};
 
@@ -40,7 +40,7 @@ async fn repeat_failed_update(site: &mut Site, at: usize) -> Result<()> {
     if correct_catalogue(site, maker)? {
         // The catalogue is active within a second, and so before the operator's next command.
         site.run_watches().await?;
-    } else {
+    } else if has_stopped_version(site, maker).await? {
         for (file, trial) in &mut site.world.firmware.trials {
             if file.maker == maker {
                 trial.recipients.clear();
@@ -52,6 +52,11 @@ async fn repeat_failed_update(site: &mut Site, at: usize) -> Result<()> {
             .await?;
     }
     request_update(site, at).await
+}
+
+async fn has_stopped_version(site: &Site, maker: Maker) -> Result<bool> {
+    let table = site.watch(site.controller.operators.list_firmware(Request::new(ListFirmwareRequest {}))).await?;
+    Ok(table.get_ref().versions.iter().any(|row| row.model == maker.listed_model() && row.state == "stopped"))
 }
 
 /// Follows docs/measured-boot.md: the operator approves firmware that the site has installed, and has any other replaced.

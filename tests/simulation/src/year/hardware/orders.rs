@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use anyhow::Result;
+use app::ops::{Caller, Role};
 use proto::{
     forge::{
         HealthReportApplyMode, HealthReportEntry, InsertMachineHealthReportRequest, RemoveMachineHealthReportRequest,
@@ -11,6 +12,7 @@ use proto::{
     health::{HealthProbeAlert, HealthReport},
     site::{InsertRackReportRequest, RemoveRackReportRequest, WaiveFaultRequest, site_server::Site as _},
 };
+use store::Author;
 use tonic::Request;
 
 use crate::{
@@ -62,10 +64,14 @@ pub(super) async fn uncordon(site: &mut Site, at: usize) -> Result<()> {
     let forge = site.controller.forge.clone();
     let call = forge.remove_machine_health_report(Request::new(request));
     ask(site, &format!("an operator returns {name} to service"), call).await?;
+    // The operator sees only the alert, which can be from the host's cordon or from its rack's.
+    site.expect_refusal("has no health report of");
     let operators = site.controller.operators.clone();
     let what = format!("an operator returns {rack} to service");
     let request = RemoveRackReportRequest { rack, source: SOURCE.to_owned() };
-    ask(site, &what, operators.remove_rack_report(Request::new(request))).await.map(drop)
+    ask(site, &what, operators.remove_rack_report(Request::new(request))).await?;
+    site.expect_refusal("has no health report of");
+    Ok(())
 }
 
 pub(super) fn defect(site: &Site, at: usize) -> Option<Defect> {
@@ -84,18 +90,20 @@ pub(super) async fn waive(site: &mut Site, at: usize) -> Result<()> {
     });
     for (part, failure, is_critical) in faults {
         let name = match (part, failure) {
-            (Part::EmptyBay, _) => "drive EmptyBay",
             // A warning can follow a critical fault that the site still has.
             _ if is_critical => continue,
             (Part::Drive, Failure::Warning) => "drive Bay0",
-            (Part::Fan, Failure::Warning) => "fan Fan1",
-            (Part::PowerSupply, Failure::Warning) => "power supply PSU1",
+            (Part::Fan, Failure::Warning) => "sensor Fan1",
+            (Part::PowerSupply, Failure::Warning) => "power_supply PSU1",
             _ => continue,
         };
         let request = WaiveFaultRequest { host: site.hosts[at].name.clone(), part: name.to_owned(), withdraw: false };
         let what = format!("an operator waives the fault of {name} of {}", request.host);
+        let author = Author { name: "ada".to_owned(), reason: "it does no harm".to_owned(), ..Author::default() };
+        let mut request = Request::new(request);
+        request.extensions_mut().insert(Caller::new(Role::Operator, Some(author)));
         let operators = site.controller.operators.clone();
-        if ask(site, &what, operators.waive_fault(Request::new(request))).await?.is_some() {
+        if ask(site, &what, operators.waive_fault(request)).await?.is_some() {
             site.count("faults waived");
         }
     }

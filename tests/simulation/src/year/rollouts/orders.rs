@@ -92,13 +92,10 @@ pub(super) async fn apply_change(site: &mut Site, change: &Change) -> Result<()>
 async fn apply(site: &mut Site, files: FleetFiles, origin: Origin) -> Result<Applied> {
     let request = Request::new(request_for(site, &files).await?);
     let operators = site.controller.operators.clone();
-    let status = match site.call(operators.start_rollout(request)).await? {
-        Ok(status) => status.into_inner(),
-        Err(refusal) => {
-            site.count("rollouts refused");
-            site.refused("the rollout", &refusal)?;
-            return Ok(Applied::Refused);
-        }
+    let answer = site.call(operators.start_rollout(request)).await?;
+    let Some(status) = site.answered("an operator applies the files", answer)? else {
+        site.count("rollouts refused");
+        return Ok(Applied::Refused);
     };
     let world = &mut site.world.rollouts;
     if status.began_at.is_empty() || !world.seen.insert(status.began_at.clone()) {
@@ -158,10 +155,8 @@ pub(super) async fn roll_back(site: &mut Site) -> Result<()> {
     };
     let request = Request::new(RevertRolloutRequest { allow_openings: true, ..RevertRolloutRequest::default() });
     let operators = site.controller.operators.clone();
-    let status = match site.call(operators.revert_rollout(request)).await? {
-        Ok(status) => status.into_inner(),
-        Err(refusal) => return site.refused("the rollback", &refusal),
-    };
+    let answer = site.call(operators.revert_rollout(request)).await?;
+    let Some(status) = site.answered("an operator asks for a rollback", answer)? else { return Ok(()) };
     site.say(&format!("the rollback is accepted, and the status is {}", status.state), "");
     site.world.rollouts.seen.insert(status.began_at.clone());
     order.began_at = status.began_at;

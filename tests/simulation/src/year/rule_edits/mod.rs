@@ -111,9 +111,8 @@ async fn label(site: &mut Site, key: &str, numbers: &[usize]) -> Result<()> {
         let value = if numbers.contains(&(at + 1)) { "yes" } else { "no" };
         let set = [(key.to_owned(), value.to_owned())].into();
         let request = Request::new(LabelHostRequest { host: site.hosts[at].name.clone(), set, remove: Vec::new() });
-        if let Err(status) = site.watch(site.controller.operators.label_host(request)).await {
-            site.refused("a label", &status)?;
-        }
+        let answer = site.watch(site.controller.operators.label_host(request)).await;
+        site.answered(&format!("an operator labels {}", site.hosts[at].name), answer)?;
     }
     Ok(())
 }

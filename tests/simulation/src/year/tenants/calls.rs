@@ -34,13 +34,8 @@ pub(in crate::year) async fn ask<T>(
     }
     site.was_operated = true;
     site.world.tenants.requests += 1;
-    match site.call(call).await? {
-        Ok(response) => {
-            site.say(what, "");
-            Ok(Some(response.into_inner()))
-        }
-        Err(status) => site.refused(what, &status).map(|()| None),
-    }
+    let answer = site.call(call).await?;
+    site.answered(what, answer)
 }
 
 /// Makes a call that the site has to refuse.
@@ -50,8 +45,12 @@ pub(super) async fn ask_in_vain<T>(
     what: &str,
     call: impl Future<Output = Result<Response<T>, Status>>,
 ) -> Result<()> {
+    // Nobody wants this request to get through, so it is neither repeated at rest nor listed as never accepted.
+    let answers = site.answers.take();
     // The calls are large, and many stand in one function.
-    if ask(site, what, Box::pin(call)).await?.is_some() {
+    let answer = ask(site, what, Box::pin(call)).await?;
+    site.answers.replace(answers);
+    if answer.is_some() {
         site.violation(check, what, format!("{what}, and is not refused"));
     }
     site.count("requests that have to be refused");

@@ -318,6 +318,9 @@ pub(super) fn forget_open_requests(site: &mut Site) {
     for server in site.world.tenants.servers.clone() {
         forget_power_orders(site, server.at);
         let host = &mut site.hosts[server.at];
+        if host.system == System::Relayed && !server.shown.image.is_empty() {
+            site.world.recovery.lost_installations.insert(server.at);
+        }
         let Some(id) = host.former_system.take() else { continue };
         host.installed = Some(id.clone());
         // An installer that has its task goes on.

@@ -1,0 +1,12 @@
+title: After a restore, an instance is ready while its host is left in the installer
+shows:
+  - check: ready
+    says: ["is ready, but its host runs the site's image", "after the database has gone back during its installation"]
+events:
+  - tenants: {do: create_server, tenant: amber, name: a, host: 3, image: true}
+  - rest
+  - recovery: {do: back_up}
+  - tenants: {do: reinstall, tenant: amber, name: a}
+  # The installer has booted by then, and has not reported.
+  - wait: 130
+  - recovery: {do: restore}

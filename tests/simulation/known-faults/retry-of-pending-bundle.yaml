@@ -1,0 +1,18 @@
+title: "`host retry` is refused for a host that waits for a bundle, so repaired firmware is not measured again"
+shows:
+  - check: step
+    says: ["the runbook of `UntrustedBoot`", "has no recorded failure to retry from", "/PendingBundle"]
+  - check: idle
+    says: ["/PendingBundle is sound and idle", "the controller knows no update that explains the change"]
+  - check: rest
+    says: ["/PendingBundle: Waiting for a bundle", "the controller knows no update that explains the change"]
+events:
+  - tenants: {do: create_server, tenant: amber, name: a, host: 3}
+  - rest
+  - firmware: {do: tamper, host: 3}
+  - tenants: {do: give_back, tenant: amber, name: a}
+  - wait: 540
+  # The technician's flashing restarts the host. The restore loses that boot, so only `retry` could bring another.
+  - recovery: {do: back_up}
+  - rest
+  - recovery: {do: restore}

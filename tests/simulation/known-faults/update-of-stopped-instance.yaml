@@ -1,0 +1,18 @@
+title: The update of a stopped instance never ends, so its tenant can neither start it nor give it back
+shows:
+  - check: ready
+    says: ["while the host is off in Assigned/HostPlatformConfiguration/CheckHostConfig"]
+  - check: try_again
+    says: ["try again later, while the host is off in Assigned/HostPlatformConfiguration/CheckHostConfig"]
+  - check: runbook
+    says: ["in Assigned/HostPlatformConfiguration/CheckHostConfig is sound", "Waiting for all DPUs to report"]
+events:
+  - tenants: {do: create_server, tenant: amber, name: a, host: 4}
+  - rest
+  - firmware: {do: request, host: 4}
+  - firmware: {do: apply_updates, host: 4}
+  - tenants: {do: stop, tenant: amber, name: a}
+  - wait: 600
+  - tenants: {do: start, tenant: amber, name: a}
+  - rest
+  - tenants: {do: give_back, tenant: amber, name: a}

@@ -1,0 +1,73 @@
+//! Takes the controller's answers to requests. No refusal may be an error of the controller or tell a secret, and a year
+//! also collects the answers, so that `year/refusals.rs` can judge whether a request had to be accepted.
+
+use anyhow::{Result, ensure};
+use app::ops::Reason;
+use tonic::{Code, Response, Status};
+
+use crate::{logs::SECRET, site::Site};
+
+/// A request that the controller has refused.
+#[derive(Debug)]
+pub(crate) struct Refusal {
+    /// The request, in the words of the story.
+    pub(crate) what: String,
+    pub(crate) status: Status,
+    /// The caller has named this refusal as one that it expects.
+    pub(crate) is_expected: bool,
+}
+
+impl Refusal {
+    pub(crate) fn is_because(&self, reason: Reason) -> bool {
+        self.status.metadata().get(proto::ERROR_REASON).is_some_and(|given| given == reason.as_str())
+    }
+}
+
+/// The answers to the requests of one event or one runbook.
+#[derive(Debug, Default)]
+pub(crate) struct Answers {
+    pub(crate) has_acceptance: bool,
+    pub(crate) refusals: Vec<Refusal>,
+}
+
+impl Site {
+    /// Adds an answer to the story. Returns `None` for a refusal.
+    pub(crate) fn answered<T>(&self, what: &str, answer: Result<Response<T>, Status>) -> Result<Option<T>> {
+        match answer {
+            Ok(response) => {
+                self.say(what, "");
+                self.note_acceptance();
+                Ok(Some(response.into_inner()))
+            }
+            Err(status) => self.refused(what, &status).map(|()| None),
+        }
+    }
+
+    pub(crate) fn note_acceptance(&self) {
+        if let Some(answers) = &mut *self.answers.borrow_mut() {
+            answers.has_acceptance = true;
+        }
+    }
+
+    /// Adds a refusal to the story. It is an error if the controller owes a better answer, whatever was asked.
+    pub(crate) fn refused(&self, what: &str, status: &Status) -> Result<()> {
+        self.say(&format!("{what} is refused: {:?}", status.code()), status.message());
+        ensure!(!status.message().contains(SECRET), "the refusal of {what} tells a secret: {status}");
+        ensure!(
+            !matches!(status.code(), Code::Internal | Code::Unknown | Code::DataLoss),
+            "the controller has an error of its own about {what}: {status}"
+        );
+        if let Some(answers) = &mut *self.answers.borrow_mut() {
+            answers.refusals.push(Refusal { what: what.to_owned(), status: status.clone(), is_expected: false });
+        }
+        Ok(())
+    }
+
+    /// Excuses the last refusal if its message has these words. A step of a runbook calls this after its request, and
+    /// says in a comment why the operator could not have known better.
+    pub(crate) fn expect_refusal(&mut self, words: &str) {
+        if let Some(last) = self.answers.get_mut().as_mut().and_then(|answers| answers.refusals.last_mut()) {
+            last.is_expected |= last.status.message().contains(words);
+        }
+    }
+}
