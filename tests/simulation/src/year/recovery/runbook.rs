@@ -114,9 +114,13 @@ pub(super) async fn decide_about_all_hosts(site: &mut Site) -> Result<()> {
     Ok(())
 }
 
-/// Warns the tenant of a lost instance, deletes an instance that had ended, and accepts the host's fenced DPUs.
+/// Adds a host that the backup lacks, warns the tenant of a lost instance, deletes an instance that had ended, and
+/// accepts the host's fenced DPUs.
 pub(super) async fn decide_about_host(site: &mut Site, at: usize) -> Result<()> {
     site.read_truth().await?;
+    if site.controller.store.paused_since().is_some() && site.truth.host(&site.hosts[at].id).is_none() {
+        site.add_again(at).await?;
+    }
     let stored = site.truth.host(&site.hosts[at].id).and_then(|record| Some(record.instance.as_ref()?.id));
     let Some(careless) = &mut site.careless else { return Ok(()) };
     for rental in careless.rentals.values_mut().filter(|rental| rental.host == at && rental.is_forgotten) {
@@ -133,6 +137,8 @@ pub(super) async fn decide_about_host(site: &mut Site, at: usize) -> Result<()> 
     }
     for dpu in fenced {
         site.accept_dpu(at, dpu).await?;
+        // Only this refusal tells the order of two DPUs. The operator comes back to this one at the next look.
+        site.expect_refusal("accept that DPU first");
     }
     Ok(())
 }
