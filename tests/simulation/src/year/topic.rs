@@ -37,6 +37,11 @@ pub(super) trait Topic {
         Ok(())
     }
 
+    /// Forgets what the product has learned or was told since the backup to which its database has just gone back.
+    async fn after_restore(&self, _site: &mut Site) -> Result<()> {
+        Ok(())
+    }
+
     /// Lists what can go wrong.
     fn troubles(&self) -> &'static [Kind<Trouble>];
 

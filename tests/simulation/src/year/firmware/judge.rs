@@ -105,6 +105,14 @@ fn judge_trial(site: &mut Site, at: usize, file: &File) {
     site.violation(Check::Proven, &format!("the trial of {file}"), text);
 }
 
+/// A restored site knows that a host is trying a file only if the backup has that host's update.
+pub(super) fn forget_lost_trials(site: &mut Site) {
+    let updating = Vec::from_iter((0..site.hosts.len()).filter(|at| is_in_update(site, *at)));
+    for trial in site.world.firmware.trials.values_mut() {
+        trial.recipients.retain(|at| updating.contains(at));
+    }
+}
+
 /// The product only has to wait until it knows, so it gets no grace for a version that it calls proven.
 pub(super) async fn judge_proofs(site: &Site) -> Result<()> {
     let firmware = &site.world.firmware;

@@ -32,6 +32,11 @@ impl Topic for Firmware {
         Ok(())
     }
 
+    async fn after_restore(&self, site: &mut Site) -> Result<()> {
+        judge::forget_lost_trials(site);
+        Ok(())
+    }
+
     fn troubles(&self) -> &'static [Kind<Trouble>] {
         kinds::TROUBLES
     }

@@ -159,6 +159,21 @@ pub(in crate::year) fn lost_alert(site: &Site, at: usize) -> Option<&'static str
     })
 }
 
+/// Forgets that the product has ever heard of a host's faults. The judge's next round notes the alerts that it still has.
+pub(super) fn forget_reports(hardware: &mut HostHardware, boots: u32) {
+    // The site has also lost for how long it has failed to read the BMC.
+    hardware.service.health_read_at = steady_now();
+    hardware.service.detector_read_at = steady_now();
+    if let Some(leak) = &mut hardware.leak {
+        leak.alert = AlertHistory::default();
+    }
+    for fault in hardware.faults.values_mut() {
+        fault.alert = AlertHistory::default();
+        fault.told_at = None;
+        fault.boots = boots;
+    }
+}
+
 /// Notes the faults that have an alert, and that the BMC stops showing.
 pub(super) fn note_hidden_faults(hardware: &mut HostHardware) {
     let note = |alert: &mut AlertHistory, cause: Option<&'static str>| {

@@ -46,6 +46,16 @@ impl Topic for Hardware {
         "hardware"
     }
 
+    /// A restore drops open power operations, and loses the cordons and the faults since its backup (docs/recovery.md).
+    async fn after_restore(&self, site: &mut Site) -> Result<()> {
+        site.world.orders.power.clear();
+        site.world.orders.cordoned.clear();
+        for (at, host) in site.hosts.iter().enumerate() {
+            site.world.hardware.with(at, |hardware| defects::forget_reports(hardware, host.boots));
+        }
+        Ok(())
+    }
+
     fn troubles(&self) -> &'static [Kind<Trouble>] {
         kinds::TROUBLES
     }
@@ -57,6 +67,7 @@ impl Topic for Hardware {
     async fn tick(&self, site: &mut Site) -> Result<()> {
         power::follow(site);
         for at in 0..site.hosts.len() {
+            orders::end_cordon_if_deleted(site, at);
             readability::follow_bmc(site, at);
             accounts::check_after_restore(site, at);
             site.world.hardware.with(at, defects::note_hidden_faults);

@@ -74,6 +74,12 @@ pub(super) async fn uncordon(site: &mut Site, at: usize) -> Result<()> {
     Ok(())
 }
 
+pub(super) fn end_cordon_if_deleted(site: &mut Site, at: usize) {
+    if site.truth.host(&site.hosts[at].id).is_none() {
+        site.world.orders.cordoned.remove(&site.hosts[at].name);
+    }
+}
+
 pub(super) fn defect(site: &Site, at: usize) -> Option<Defect> {
     let cordoned = &site.world.orders.cordoned;
     if !cordoned.contains(&site.hosts[at].name) && !cordoned.contains(&site.specs[at].rack) {

@@ -20,6 +20,7 @@ use crate::{
         shown::Shown,
         tenants,
         topic::{Defect, Topic},
+        topics::TOPICS,
     },
 };
 
@@ -32,6 +33,11 @@ pub(super) struct Recovery;
 impl Topic for Recovery {
     fn name(&self) -> &'static str {
         "recovery"
+    }
+
+    async fn after_restore(&self, site: &mut Site) -> Result<()> {
+        site.world.recovery.next_look = site.clock.elapsed() + runbook::DELAY;
+        Ok(())
     }
 
     fn troubles(&self) -> &'static [Kind<Trouble>] {
@@ -138,11 +144,14 @@ async fn back_up(site: &mut Site) -> Result<()> {
 async fn go_back(site: &mut Site, way: WayBack) -> Result<()> {
     let Some(backup) = site.world.recovery.backup.take() else { return Ok(()) };
     site.go_back_to(&backup, way).await?;
-    site.world.recovery.next_look = site.clock.elapsed() + runbook::DELAY;
-    // A restore drops open power operations, and loses the cordons since its backup (docs/recovery.md).
-    site.world.orders.power.clear();
-    site.world.orders.cordoned.clear();
-    tenants::after_restore(site).await
+    tell_topics(site).await
+}
+
+async fn tell_topics(site: &mut Site) -> Result<()> {
+    for topic in TOPICS {
+        topic.after_restore(site).await?;
+    }
+    Ok(())
 }
 
 async fn lose_database(site: &mut Site, hosts: &[usize]) -> Result<()> {
@@ -160,7 +169,6 @@ async fn lose_database(site: &mut Site, hosts: &[usize]) -> Result<()> {
     for host in site.hosts.iter().filter(|host| host.system == System::Discovery) {
         site.machines.with(&host.bmc, Machine::restart_itself);
     }
-    site.world.recovery.next_look = site.clock.elapsed() + runbook::DELAY;
     tenants::Tenants.found(site).await?;
-    tenants::after_restore(site).await
+    tell_topics(site).await
 }

@@ -69,6 +69,19 @@ impl Topic for Tenants {
         Ok(())
     }
 
+    /// A restore loses the changes since its backup, as docs/recovery.md says. So everybody reads what the site has now,
+    /// and the operator repairs the faults whose reports may be lost.
+    async fn after_restore(&self, site: &mut Site) -> Result<()> {
+        site.world.tenants.last_look = Freshness::default();
+        site.world.tenants.last_probes = Freshness::default();
+        site.world.tenants.reported_broken.clear();
+        site.world.tenants.new_nameservers.clear();
+        operator::read_quarantines_back(site).await;
+        servers::forget_open_requests(site);
+        networks::read_back(site).await?;
+        look(site).await
+    }
+
     fn troubles(&self) -> &'static [Kind<Trouble>] {
         kinds::TROUBLES
     }
@@ -78,6 +91,10 @@ impl Topic for Tenants {
     }
 
     async fn tick(&self, site: &mut Site) -> Result<()> {
+        // The deletion of a host ends its quarantine, and what tenants have reported of it.
+        let is_known = |at: &usize| site.truth.host(&site.hosts[*at].id).is_some();
+        site.world.tenants.quarantined.retain(is_known);
+        site.world.tenants.reported_broken.retain(is_known);
         servers::clean_up(site).await
     }
 
@@ -123,17 +140,4 @@ impl Topic for Tenants {
         }
         Ok(true)
     }
-}
-
-/// A restore loses the changes since its backup, as docs/recovery.md says. So everybody reads what the site has now, and
-/// the operator repairs the faults whose reports may be lost.
-pub(super) async fn after_restore(site: &mut Site) -> Result<()> {
-    site.world.tenants.last_look = Freshness::default();
-    site.world.tenants.last_probes = Freshness::default();
-    site.world.tenants.reported_broken.clear();
-    site.world.tenants.new_nameservers.clear();
-    operator::read_quarantines_back(site).await;
-    servers::forget_open_requests(site);
-    networks::read_back(site).await?;
-    look(site).await
 }
