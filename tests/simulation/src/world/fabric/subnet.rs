@@ -45,7 +45,7 @@ pub(crate) struct Port {
     /// It did so in this boot of the host.
     discovered_in: u32,
     /// The adapter came out of another host, and not out of a box.
-    was_swapped: bool,
+    pub(crate) was_swapped: bool,
 }
 
 impl Port {

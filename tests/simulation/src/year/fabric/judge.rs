@@ -129,7 +129,8 @@ fn lack_of(site: &Site, port: &Port, peers: &[&Port]) -> Option<String> {
         return Some(format!("is not active{}", circumstances(site, &[port])));
     }
     if !port.has_tenant_key() {
-        return Some(format!("is outside its partition{}", circumstances(site, &[port])));
+        let origin = if port.was_swapped { ", with an adapter from another host" } else { "" };
+        return Some(format!("is outside its partition{origin}{}", circumstances(site, &[port])));
     }
     let unreached = peers.iter().find(|peer| peer.has_tenant_key() && !port.reaches(peer))?;
     Some(format!("has another key than a port of its partition{}", circumstances(site, &[port, unreached])))
