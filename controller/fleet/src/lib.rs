@@ -59,7 +59,10 @@ pub use records::{
 };
 pub use records::{ApiToken, IbPartition, ItemContent, NamedItem, Tenant, TokenRole, Usage};
 pub use records::{AttachedAddresses, FormerRoute, PublicAddress};
-pub use records::{BMC_ACCOUNTS_DUE, CLEANING_DUE, FORMER_TENANT, TENANT_SYSTEM, WITHDRAWN_LEASE};
+pub use records::{
+    BMC_ACCOUNTS_DUE, CLEANING_DUE, DPU_FORGOTTEN, FORMER_TENANT, LOGINS_DELETED, NO_SYSTEM_YET, TENANT_SYSTEM,
+    WITHDRAWN_LEASE,
+};
 pub use records::{ClientKind, Deletion, Lease, VpcDns};
 pub use records::{ClockReading, Skew, UsageClock};
 pub use records::{DatabaseTrust, Found, SYSTEM_DISK, TypedFinding, UnreadableFinding};

@@ -191,7 +191,7 @@ impl Rows {
             }
             Self::ForgetCredentials => {
                 forget_logins(tx, record);
-                tx.put_finding(&host.id, &Finding::new(FindingId::LOGINS_DELETED, true, now)).await?;
+                tx.put_finding(&host.id, &fleet::LOGINS_DELETED.finding(&true, now)).await?;
             }
         }
         Ok(())

@@ -55,7 +55,7 @@ pub(super) fn host(record: &HostRecord, found: &Findings<'_>) -> rules::Host {
         dpus_forgotten: record.dpus.is_empty() && record.lacks_primary_dpu(),
         open_site_orders: site_orders().map(|order| order.line.name.clone()).collect(),
         taken_site_orders: taken_orders.map(|order| order.line.name.clone()).collect(),
-        withdrawn_lease_until: found.value(FindingId::WITHDRAWN_LEASE),
+        withdrawn_lease_until: fleet::WITHDRAWN_LEASE.of(record).map(|lease| lease.value),
         ..found.area()
     }
 }

@@ -12,14 +12,15 @@
 //! 3. While it is set, the interlock `tenant` holds `network.use_admin`.
 //! 4. A host that has the flag on the admin network [is quarantined](HostRecord::is_quarantined_until_restart).
 //!
-//! A host gets the flag on the admin network in three ways:
+//! A host comes to have the flag on the admin network in four ways:
 //!
+//! - An operator lets `network.use_admin` through the interlock.
 //! - An operator accepts its fenced DPU, which has served a tenant.
 //! - It has a tenant's disks [while its primary DPU is down](HostRecord::may_boot_tenants_disk_on_admin_network).
 //! - It has been restarted in an operator's quarantine, where it found nothing to boot either, and
 //!   [that quarantine ends](may_run_after_quarantine).
 
-use fleet::{EventKind, HostRecord, TENANT_SYSTEM};
+use fleet::{HostRecord, TENANT_SYSTEM};
 use rules::{PowerRequest, RuleSet, Snapshot};
 
 /// True if the flag has to be set. A snapshot is costly, so `snapshot` is called only if the answer depends on it.
@@ -42,6 +43,6 @@ pub(crate) fn may_have_started(record: &HostRecord, rules: &RuleSet, snapshot: i
 pub(crate) fn may_run_after_quarantine(record: &HostRecord) -> bool {
     let last_power_request = record.finding(&record.host.id, rules::Bmc::last_power_request);
     let is_off = last_power_request.is_some_and(|request| request.value == PowerRequest::Off.as_str());
-    let is_boot_unreported = record.started_at() > record.event_at(&record.host.id, &[EventKind::Rebooted]);
+    let is_boot_unreported = record.started_at() > record.booted_at();
     record.has_tenants_disks_on_admin_network() && !is_off && is_boot_unreported
 }

@@ -4,5 +4,5 @@ mod measured_boot;
 mod record;
 
 pub use measured_boot::{Distrust, Verdict};
-pub use record::{BootRecord, EVIDENCE, OFFERED, PINNED, Pinned, RUNNING, Running};
-pub(crate) use record::{FIRMWARE_RESTART, IMAGE_CERTIFICATE, TOKEN};
+pub(crate) use record::FIRMWARE_RESTART;
+pub use record::{BootRecord, EVIDENCE, IMAGE_CERTIFICATE, OFFERED, PINNED, Pinned, RUNNING, Running, TOKEN};

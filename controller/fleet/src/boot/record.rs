@@ -15,10 +15,10 @@ use crate::records::{End, Finding, FindingId, HostRecord, Repair, Stored, Times,
 
 /// The hash of the token with which the host's discovery image can enrol. Like the image's certificate, it ends with the
 /// instance, because the tenant may have found it in the host's memory.
-pub(crate) const TOKEN: TypedFinding<String> =
+pub const TOKEN: TypedFinding<String> =
     TypedFinding::declare(Stored::plain(FindingId::BOOT_TOKEN), ENROL_AGAIN, Times::None, End::Instance);
 /// The serial number of the certificate that the host's discovery image has enrolled for.
-pub(crate) const IMAGE_CERTIFICATE: TypedFinding<String> =
+pub const IMAGE_CERTIFICATE: TypedFinding<String> =
     TypedFinding::declare(Stored::plain(FindingId::IMAGE_CERTIFICATE), ENROL_AGAIN, Times::None, End::Instance);
 /// What the last script makes the host measure, where boots are measured.
 pub const OFFERED: TypedFinding<Expected> =

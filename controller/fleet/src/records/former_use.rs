@@ -47,11 +47,11 @@ pub const WITHDRAWN_LEASE: TypedFinding<u64> = TypedFinding::declare(
 );
 
 /// The site has forgotten a DPU of the host, so the host is not one without DPUs.
-pub(crate) const DPU_FORGOTTEN: TypedFinding<bool> =
+pub const DPU_FORGOTTEN: TypedFinding<bool> =
     TypedFinding::declare(Stored::plain(FindingId::DPU_FORGOTTEN), Repair::SetFlag, Times::None, End::Machine);
 
 /// The host has left management: no logins are stored for its BMCs.
-pub(crate) const LOGINS_DELETED: TypedFinding<bool> =
+pub const LOGINS_DELETED: TypedFinding<bool> =
     TypedFinding::declare(Stored::plain(FindingId::LOGINS_DELETED), Repair::SetFlag, Times::None, End::Machine);
 
 impl HostRecord {

@@ -52,8 +52,10 @@ pub use dpu::{Dpu, NewDpu};
 pub use event::{Event, EventKind};
 pub use extension_service::{ExtensionService, InstanceServices};
 pub use finding::{Finding, FindingId};
-pub use former_use::{BMC_ACCOUNTS_DUE, CLEANING_DUE, FORMER_TENANT, TENANT_SYSTEM, WITHDRAWN_LEASE};
-pub(crate) use former_use::{DPU_FORGOTTEN, IS_NEW, LOGINS_DELETED};
+pub(crate) use former_use::IS_NEW;
+pub use former_use::{
+    BMC_ACCOUNTS_DUE, CLEANING_DUE, DPU_FORGOTTEN, FORMER_TENANT, LOGINS_DELETED, TENANT_SYSTEM, WITHDRAWN_LEASE,
+};
 pub use health::{AppliedReport, ApplyMode};
 pub use held::{HELD_SOURCE, HeldVersions};
 pub(crate) use holdings::Filters;
@@ -77,8 +79,7 @@ pub use request::{Request, RequestKind};
 pub use result::{ActionResult, NamedOrigin, Origin, Origins};
 pub use security_group::{SecurityGroup, SecurityRule, TrafficAction, TrafficDirection, TrafficProtocol};
 pub use shared::Shared;
-pub(crate) use system_disk::NO_SYSTEM_YET;
-pub use system_disk::{SYSTEM_DISK, disk_label_choice};
+pub use system_disk::{NO_SYSTEM_YET, SYSTEM_DISK, disk_label_choice};
 pub use tenant::{ItemContent, NamedItem, Tenant};
 pub use trust::DatabaseTrust;
 pub use typed_finding::{Declaration, Found, TypedFinding, UnreadableFinding};

@@ -20,7 +20,7 @@ pub const SYSTEM_DISK: TypedFinding<SystemDisk> = TypedFinding::declare(
 );
 
 /// No system of this instance has been installed or started yet.
-pub(crate) const NO_SYSTEM_YET: TypedFinding<InstanceId> = TypedFinding::declare(
+pub const NO_SYSTEM_YET: TypedFinding<InstanceId> = TypedFinding::declare(
     Stored::plain(FindingId::NO_SYSTEM_YET),
     Repair::Discard("the host's disks then count as having the tenant's data"),
     Times::None,

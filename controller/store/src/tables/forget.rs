@@ -2,7 +2,7 @@
 
 use std::net::IpAddr;
 
-use fleet::{Finding, FindingId};
+use fleet::Finding;
 use proto::MachineId;
 use types::Timestamp;
 
@@ -50,7 +50,7 @@ impl Tx {
             let name = &dpu.name;
             let forgotten = Forgotten { id, name, desired_network_version, stays_away: false, cleaning_due: false };
             self.note_forgotten(forgotten).await?;
-            let finding = Finding::new(FindingId::DPU_FORGOTTEN, true, Timestamp::now());
+            let finding = fleet::DPU_FORGOTTEN.finding(&true, Timestamp::now());
             self.put_finding(&host.id, &finding).await?;
         }
         self.hold_of(id.as_str()).await?;

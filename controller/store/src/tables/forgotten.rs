@@ -1,7 +1,6 @@
 //! Machines that were removed: deleted hosts stay deleted, and machines that come back continue with their last
 //! version.
 
-use fleet::Finding;
 use proto::{ConfigVersion, MachineId};
 use types::Timestamp;
 
@@ -112,7 +111,7 @@ impl Tx {
         let Some(row) = row else { return Ok(None) };
         let version = Row(&row).parsed("network_version")?;
         if Row(&row).int("cleaning_due")? != 0 {
-            self.put_finding(id, &Finding::new(rules::Host::cleaning_due, true, Timestamp::now())).await?;
+            self.put_finding(id, &fleet::CLEANING_DUE.finding(&Some(true), Timestamp::now())).await?;
         }
         self.run_all(DOING, &["DELETE FROM forgotten_machines WHERE id = $1"], id.as_str()).await?;
         Ok(Some(version))

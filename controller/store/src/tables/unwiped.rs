@@ -14,8 +14,7 @@ use std::{collections::BTreeSet, time::Duration};
 
 use bmc::{Access, Nameplate};
 use fleet::{
-    DPU_MAC, Finding, FindingId, HostRecord, MachineAddress, NewHost, addresses_of, addresses_of_host,
-    hardware::HardwareSummary,
+    DPU_MAC, FindingId, HostRecord, MachineAddress, NewHost, addresses_of, addresses_of_host, hardware::HardwareSummary,
 };
 use proto::MachineId;
 use serde_json::Value;
@@ -159,7 +158,7 @@ impl Tx {
             if former.marks.0.is_disjoint(&shown.0) {
                 continue;
             }
-            self.put_finding(host, &Finding::new(rules::Host::cleaning_due, true, now)).await?;
+            self.put_finding(host, &fleet::CLEANING_DUE.finding(&Some(true), now)).await?;
             former.marks.0.retain(|mark| !shown.0.contains(mark));
             // An empty note stays. Without it, the host would count as deleted by an earlier release.
             self.put_site_note(&former.note, &former.marks.to_note()).await?;

@@ -2,7 +2,7 @@
 //! outlasts a restart of the BMC and of the controller; the reconciler acts on it, whatever the rules say.
 
 use bmc::BmcClient;
-use fleet::{Finding, FindingId, HostRecord};
+use fleet::{FindingId, HostRecord};
 use rules::Vendor;
 use store::Store;
 use types::Timestamp;
@@ -46,7 +46,7 @@ impl LockdownEffect {
         let mut is_due = relock_due_since(record).is_some();
         if matches!(self, Self::Opens | Self::Resets) && is_blocked(bmc, record, target).await {
             let mut tx = store.write().await?;
-            tx.put_finding(target.id, &Finding::new(FindingId::RELOCK, true, Timestamp::now())).await?;
+            tx.put_finding(target.id, &crate::findings::RELOCK.finding(&true, Timestamp::now())).await?;
             tx.commit().await?;
             is_due = true;
         }

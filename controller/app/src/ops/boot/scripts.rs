@@ -91,7 +91,7 @@ impl Operations {
         let record = tx.host_record(host).await?;
         check_token(self.queries.rules(), Some(&record), token, now)?;
         tx.remove_finding(host, FindingId::BOOT_TOKEN).await?;
-        tx.put_finding(host, &Finding::new(FindingId::IMAGE_CERTIFICATE, serial, now)).await?;
+        tx.put_finding(host, &fleet::boot::IMAGE_CERTIFICATE.finding(&serial, now)).await?;
         // A running boot that cannot be read must not be replaced.
         RUNNING.read(&record)?;
         // Evidence of an earlier boot must not count for this one, also if the site has stopped measuring for a while.
@@ -172,7 +172,7 @@ impl Operations {
             if crate::boot::plan(service, &tx.host_record(id).await?, request) != Plan::Discovery {
                 return Err(OpError::Unavailable(format!("{host} has just changed: ask again")));
             }
-            tx.put_finding(id, &Finding::new(FindingId::BOOT_TOKEN, hash, now)).await?;
+            tx.put_finding(id, &fleet::boot::TOKEN.finding(&hash, now)).await?;
         }
         if uses_pass {
             tx.remove_finding(id, FindingId::PASS).await?;

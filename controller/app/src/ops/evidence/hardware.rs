@@ -1,7 +1,7 @@
 //! Stores and shows the hardware inventories of hosts.
 
 use fleet::{
-    Finding, FindingId, HostRecord,
+    FindingId, HostRecord,
     hardware::{DiskStatus, HardwareSummary, KnownDisks, SKU_LABEL, SkuVerdict, StoredHardware},
 };
 use proto::{MachineId, MachineKind, hardware::Disk, machine_discovery::DiscoveryInfo, site};
@@ -56,7 +56,7 @@ impl Operations {
             // The rules say whether a host is wiped before its first tenant.
             hardware.disks.accept_new();
         } else if has_appeared {
-            tx.put_finding(id, &Finding::new(rules::Host::cleaning_due, true, now)).await?;
+            tx.put_finding(id, &fleet::CLEANING_DUE.finding(&Some(true), now)).await?;
         }
         if let Some(last) = &hardware.inventory {
             note_missing(&mut tx, &record, last, &inventory).await?;

@@ -76,7 +76,7 @@ impl Operations {
         });
         // No other way out of the failure may lead to a tenant.
         if !faults.is_empty() {
-            tx.put_finding(&record.host.id, &Finding::new(rules::Host::cleaning_due, true, now)).await?;
+            tx.put_finding(&record.host.id, &fleet::CLEANING_DUE.finding(&Some(true), now)).await?;
         }
         Ok(shortened(faults))
     }

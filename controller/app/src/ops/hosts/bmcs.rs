@@ -123,7 +123,7 @@ impl Operations {
         }
         let now = Timestamp::now();
         tx.put_finding(&host, &KnownAccounts::FINDING.finding(&known.accepted(), now)).await?;
-        tx.put_finding(&host, &Finding::new(FindingId::BMC_ACCOUNTS_DUE, true, now)).await?;
+        tx.put_finding(&host, &fleet::BMC_ACCOUNTS_DUE.finding(&true, now)).await?;
         tx.describe(format!(
             "accepted these changes of the BMC's accounts, unless they have been undone: {}",
             changes.join(", ")

@@ -21,7 +21,7 @@
 use std::{net::IpAddr, sync::Arc};
 
 use fleet::{
-    Finding, FindingId, HostRecord, Installation, Instance, InstanceId, Used, Vpc,
+    HostRecord, Installation, Instance, InstanceId, Used, Vpc,
     network::{SiteNetwork, requested_addresses, requested_prefixes},
 };
 use proto::{ConfigVersion, MachineId, MachineKind, common, forge};
@@ -406,7 +406,7 @@ async fn store_new_instance(
     }
     if let Some(installation) = installation {
         tx.put_finding(&instance.host, &installation.finding(now)).await?;
-        tx.put_finding(&instance.host, &Finding::new(FindingId::NO_SYSTEM_YET, instance.id.to_string(), now)).await?;
+        tx.put_finding(&instance.host, &fleet::NO_SYSTEM_YET.finding(&instance.id, now)).await?;
     }
     tx.tell_tenant(&instance.tenant, format!("allocated instance {}", instance.id_and_name()));
     tx.note_instance(instance, "created", &caller.to_string(), now).await
