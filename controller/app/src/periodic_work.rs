@@ -42,7 +42,7 @@ impl Sign {
             ("requests", _) | ("host", "cleaning_due" | "quarantined") if value == "false" => Self::Selection,
             ("counter", name) if name.starts_with(rules::STEP_RECORDS) => Self::Selection,
             ("sensors", _) if value == "[]" => Self::Selection,
-            _ if value == "no such alert" => Self::Selection,
+            _ if fact.has_found_no_alert() => Self::Selection,
             _ => Self::Urgency,
         }
     }

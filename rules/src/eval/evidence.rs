@@ -95,7 +95,7 @@ impl Observer for Evidence {
         let value = match (&visited, query) {
             (Err(error), _) => error.to_string(),
             (Ok(()), Query::Missing) => format!("{parts} reports"),
-            (Ok(()), _) if self.alerts.len() == before => "no such alert".to_owned(),
+            (Ok(()), _) if self.alerts.len() == before => FactSeen::NO_ALERT.to_owned(),
             (Ok(()), _) => self.alerts[before..]
                 .iter()
                 .map(|seen| match &seen.dpu {

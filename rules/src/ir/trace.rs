@@ -97,6 +97,17 @@ pub struct FactSeen {
     pub dpu: Option<String>,
 }
 
+impl FactSeen {
+    /// This is the value of a question for alerts that has found none.
+    pub(crate) const NO_ALERT: &str = "no such alert";
+
+    /// True if a guard has asked a health report for alerts, and has found none.
+    #[must_use]
+    pub fn has_found_no_alert(&self) -> bool {
+        self.value == Self::NO_ALERT
+    }
+}
+
 /// One alert that blocks a host.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AlertSeen {
