@@ -126,7 +126,9 @@ pub(crate) async fn run(command: DpuCommand, mut controller: Controller, format:
                 match answer.into_inner().prior_quarantine_state {
                     Some(_) => match controller.readable_host(id.as_str()).await {
                         Ok(Some(now)) if now.quarantined => {
-                            format!("{host} may run a former tenant's system, so its quarantine ends with its restart")
+                            format!(
+                                "{host} may run a tenant's system, so it stays quarantined: `sitectl host show {host}` says until when"
+                            )
                         }
                         Ok(_) => format!("the DPUs of {host} permit its traffic again once they have applied it"),
                         Err(error) => {

@@ -197,7 +197,7 @@ async fn a_restored_site_waits_until_its_dpus_confirm_it() {
     assert!(code == 0 && said.starts_with("the site is resumed: 6 of 6 DPUs"), "{said}");
     let clear = format!("dpu quarantine host-1 --clear --controller {}", daemon.url());
     let (code, said) = sitectl(dir.path(), &clear, &[]).await;
-    assert!(code == 0 && said.contains("its quarantine ends with its restart"), "{said}");
+    assert!(code == 0 && said.contains("so it stays quarantined"), "{said}");
     eventually("the lost tenant's data to be erased", async || state(&daemon, "host-1").await.contains("Cleanup"))
         .await;
     rent(&daemon, 2, &blue).await.unwrap();

@@ -111,6 +111,14 @@ impl Rows {
                 let admin = self == Self::UseAdminNetwork;
                 tx.set_host_network(&host.id, host.desired_network_version, admin, host.quarantine.as_ref(), now)
                     .await?;
+                if admin
+                    && !record.is_quarantined()
+                    && fleet::TENANT_SYSTEM.is_set(record)
+                    && record.dpu_positions().is_some()
+                {
+                    tx.set_author(Some(&store::Author::controller("a tenant's system may run on the admin network")));
+                    tx.describe("quarantined the host");
+                }
             }
             // An update that replaced another one has taken effect already.
             Self::PromoteUpdate

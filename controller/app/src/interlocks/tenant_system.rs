@@ -14,14 +14,16 @@
 //!
 //! A host comes to have the flag on the admin network in four ways:
 //!
-//! - An operator lets `network.use_admin` through the interlock.
+//! - An operator lets `network.use_admin` through the interlock. Until its release, no restart then clears the flag.
 //! - An operator accepts its fenced DPU, which has served a tenant.
 //! - It has a tenant's disks [while its primary DPU is down](HostRecord::may_boot_tenants_disk_on_admin_network).
 //! - It has been restarted in an operator's quarantine, where it found nothing to boot either, and
 //!   [that quarantine ends](may_run_after_quarantine).
 
 use fleet::{HostRecord, TENANT_SYSTEM};
-use rules::{PowerRequest, RuleSet, Snapshot};
+use rules::{Consent, PowerRequest, RuleSet, Snapshot};
+
+use super::custody::Possession;
 
 /// True if the flag has to be set. A snapshot is costly, so `snapshot` is called only if the answer depends on it.
 pub(crate) fn may_have_started(record: &HostRecord, rules: &RuleSet, snapshot: impl FnOnce() -> Snapshot) -> bool {
@@ -29,7 +31,7 @@ pub(crate) fn may_have_started(record: &HostRecord, rules: &RuleSet, snapshot: i
         return false;
     }
     if record.host.use_admin_network {
-        return record.may_boot_tenants_disk_on_admin_network();
+        return record.may_boot_tenants_disk_on_admin_network() || boots_disk_for_tenant(record);
     }
     let Some(instance) = &record.instance else { return false };
     let snapshot = snapshot();
@@ -37,6 +39,12 @@ pub(crate) fn may_have_started(record: &HostRecord, rules: &RuleSet, snapshot: i
     let ended_at = TENANT_SYSTEM.of(record).map(|flag| flag.at);
     let is_released_since = ended_at < instance.deletion_requested_at;
     rules.lets_system_start(&snapshot) || (is_released_since && rules.is_in_state_of_use(&snapshot))
+}
+
+/// True if the host has DPUs, and a tenant who has agreed to no interruption. It then boots its disk, whatever the rules choose.
+fn boots_disk_for_tenant(record: &HostRecord) -> bool {
+    let Possession::Tenant { stage, is_released: false, .. } = Possession::of(record) else { return false };
+    stage.consent() == Some(Consent::Nothing) && !record.dpus.is_empty()
 }
 
 /// True if the host may have booted a tenant's disk in an operator's quarantine. It needs the flag when that ends.

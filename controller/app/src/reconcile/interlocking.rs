@@ -201,8 +201,8 @@ pub(super) async fn update_findings(
         tx.put_finding(&record.host.id, &tenancy.finding(Timestamp::now())).await?;
     }
     if has_started && tx.note_tenant_system(&record.host.id, Timestamp::now()).await? {
-        tx.set_author(Some(&Author::controller("it may boot a tenant's disk while its DPU is down")));
-        tx.describe("quarantined the host until its restart");
+        tx.set_author(Some(&Author::controller("it may boot a tenant's disk on the admin network")));
+        tx.describe("quarantined the host");
     }
     if is_settled {
         tx.remove_finding(&record.host.id, FindingId::VOUCHED).await?;

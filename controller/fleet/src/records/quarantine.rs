@@ -15,6 +15,8 @@ use super::{
 
 /// Operators and DPUs are shown this reason for the controller's own quarantine.
 const UNTIL_RESTART: &str = "a tenant's system may run on the admin network; this ends with the host's restart";
+/// They are shown this reason instead if a restart would only start the same system again.
+const UNTIL_RELEASE: &str = "a tenant uses the host on the admin network; this ends with the release of its instance";
 
 impl HostRecord {
     /// True if the controller's own quarantine holds, whether or not the host has an operator's as well. A host without
@@ -34,9 +36,21 @@ impl HostRecord {
     #[must_use]
     pub fn quarantine(&self) -> Option<Quarantine> {
         if self.host.quarantine.is_none() && self.is_quarantined_until_restart() {
-            return Some(Quarantine { reason: Some(UNTIL_RESTART.to_owned()) });
+            let reason = if self.is_in_use_on_admin_network() { UNTIL_RELEASE } else { UNTIL_RESTART };
+            return Some(Quarantine { reason: Some(reason.to_owned()) });
         }
         self.host.quarantine.clone()
+    }
+
+    /// True if the host is on the admin network, although a tenant has begun to use it and has not released it. Only a
+    /// site's own rules can bring that about.
+    #[must_use]
+    pub fn is_in_use_on_admin_network(&self) -> bool {
+        let Some(instance) = &self.instance else { return false };
+        // An older tenancy is that of a former instance.
+        let is_used =
+            self.finding(&self.host.id, FindingId::TENANCY).is_some_and(|tenancy| tenancy.at >= instance.created_at);
+        self.host.use_admin_network && is_used && instance.deletion_requested_at.is_none()
     }
 
     /// True if the host is on the admin network, and its disks can have the system of a tenant who has left.

@@ -16,7 +16,8 @@ impl Tx {
     /// Call it after storing which DPUs the action has restarted.
     pub async fn end_tenant_system(&mut self, host: &MachineId, origin: &Origin, now: Timestamp) -> Result<bool> {
         // The system may start again at once. Ending the quarantine until the next evaluation would leave a gap.
-        if self.host_record(host).await?.may_boot_tenants_disk_on_admin_network() {
+        let record = self.host_record(host).await?;
+        if record.may_boot_tenants_disk_on_admin_network() || record.is_in_use_on_admin_network() {
             return Ok(false);
         }
         self.put_tenant_system(host, &TENANT_SYSTEM.finding(&false, now), Some(origin)).await

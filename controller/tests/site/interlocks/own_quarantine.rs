@@ -4,11 +4,8 @@ use app::ops::{Caller, Role};
 use fleet::Quarantine;
 use sqlx::Connection as _;
 
-use super::{
-    database::{accept, serving},
-    settle,
-};
-use crate::support::{Database, ManagedSite, dpu, host, shipped_pack};
+use super::{activate, database::serving, pass, reach, rent, settle};
+use crate::support::{Database, ManagedSite, dpu, host, settings, shipped_pack};
 
 on_each_database!(the_migration_keeps_an_operators_quarantine_and_renews_what_changes);
 
@@ -21,6 +18,54 @@ async fn told(site: &ManagedSite, n: usize) -> (u64, Option<String>) {
     let version: proto::ConfigVersion = config.managed_host_config_version.parse().unwrap();
     let quarantine = config.managed_host_config.unwrap().quarantine_state;
     (version.number(), quarantine.map(|state| state.reason.unwrap_or_default()))
+}
+
+async fn last_audit_event(site: &ManagedSite) -> String {
+    let audit = proto::site::site_server::Site::list_acts(&site.operators, tonic::Request::new(Default::default()));
+    let last = audit.await.unwrap().into_inner().acts.remove(0);
+    format!("{}: {}", last.host, last.what)
+}
+
+/// Returns the site after the migration to the derived quarantine has run on its present rows.
+async fn migrated_again(site: ManagedSite) -> ManagedSite {
+    site.store.close().await;
+    let mut connection = sqlx::AnyConnection::connect(&site.database.url).await.unwrap();
+    sqlx::raw_sql("DELETE FROM _sqlx_migrations WHERE version = 50").execute(&mut connection).await.unwrap();
+    connection.close().await.unwrap();
+    site.reopen().await
+}
+
+#[tokio::test]
+async fn a_rented_host_on_the_admin_network_is_cut_off_until_its_release() {
+    let site = ManagedSite::start(1, "Ready").await;
+    let instance = rent(&site, 1).await.remove(0);
+    let rule = r#"any_state("to_admin").within("Assigned/Ready").wait("To admin")
+        .when(|h| !h.host.use_admin_network && !h.instance.deletion_requested).does("network.use_admin");"#;
+    activate(&site, rule).await;
+    settle(&site, 1).await;
+    pass(&site, 1, "tenant").await.unwrap();
+    settle(&site, 1).await;
+    let cut_off = told(&site, 1).await;
+    assert!(cut_off.1.as_ref().unwrap().ends_with("the release of its instance"), "{cut_off:?}");
+    assert_eq!(last_audit_event(&site).await, "host-1: quarantined the host");
+
+    let resets = site.bmc(1).resets().len();
+    let restart = proto::forge::InstancePowerRequest { instance_id: Some(instance.clone()), ..Default::default() };
+    proto::forge::forge_server::Forge::invoke_instance_power(&site.forge, tonic::Request::new(restart)).await.unwrap();
+    settle(&site, 1).await;
+    assert_eq!(site.bmc(1).resets()[resets..], ["ForceRestart"]);
+    assert_eq!(told(&site, 1).await, cut_off, "the host boots its tenant's disk again");
+
+    let site = migrated_again(site).await;
+    assert_eq!(told(&site, 1).await.1, cut_off.1);
+    // A release before this one has cleared the flag at the restart.
+    site.put_raw_finding(&host(1), "interlock.tenant_system", false).await;
+    settle(&site, 1).await;
+    assert_eq!(told(&site, 1).await.1, cut_off.1);
+
+    site.release(&instance).await.unwrap();
+    reach(&site, 1, "WaitingForCleanup/HostCleanup", settings).await;
+    assert_eq!(told(&site, 1).await.1, None);
 }
 
 #[tokio::test]
@@ -38,7 +83,9 @@ async fn an_operators_quarantine_lasts_whatever_its_reason_says() {
 async fn its_end_is_a_new_version_and_an_audit_event() {
     let site = ManagedSite::start(1, "WaitingForCleanup/CreateBossVolume/RebootHost").await;
     site.report(serving(1, 7)).await.unwrap();
-    accept(&site).await.unwrap();
+    let operator = Caller::new(Role::Operator, Some(::store::Author::controller("its tenant has left")));
+    site.app.operations().accept_dpu(&operator, "host-1-dpu0").await.unwrap();
+    assert!(last_audit_event(&site).await.ends_with("which has quarantined the host"));
     assert_eq!(site.record(1).await.host.quarantine, None);
     let (version, reason) = told(&site, 1).await;
     assert_eq!(reason.as_deref(), Some(OWN_REASON));
@@ -47,9 +94,7 @@ async fn its_end_is_a_new_version_and_an_audit_event() {
 
     settle(&site, 1).await;
     assert_eq!(told(&site, 1).await, (version + 1, None));
-    let audit = proto::site::site_server::Site::list_acts(&site.operators, tonic::Request::new(Default::default()));
-    let last = audit.await.unwrap().into_inner().acts.remove(0);
-    assert_eq!((last.what.as_str(), last.host.as_str()), ("ended the quarantine", "host-1"));
+    assert_eq!(last_audit_event(&site).await, "host-1: ended the quarantine");
 }
 
 async fn the_migration_keeps_an_operators_quarantine_and_renews_what_changes(database: &Database) {
@@ -57,7 +102,7 @@ async fn the_migration_keeps_an_operators_quarantine_and_renews_what_changes(dat
     // reason after the migration, and whether the version has risen.
     let cases = [
         (Some(OWN_REASON), true, true, Some(OWN_REASON), false),
-        (Some(OWN_REASON), false, true, None, true),
+        (Some(OWN_REASON), false, true, Some(OWN_REASON), false),
         (Some("a bad cable"), true, true, Some("a bad cable"), false),
         (None, true, true, Some(OWN_REASON), true),
         (None, true, false, None, false),
@@ -75,16 +120,11 @@ async fn the_migration_keeps_an_operators_quarantine_and_renews_what_changes(dat
         site.put_raw_finding(&host(n), "interlock.tenant_system", may_run).await;
         site.put_raw_finding(&host(n), "host.cleaning_due", is_cleaning_due).await;
     }
-    site.store.close().await;
-    let mut connection = sqlx::AnyConnection::connect(&database.url).await.unwrap();
-    sqlx::raw_sql("DELETE FROM _sqlx_migrations WHERE version = 50").execute(&mut connection).await.unwrap();
-    connection.close().await.unwrap();
-
-    let site = site.reopen().await;
-    for (n, (before, _, _, after, has_risen)) in (1..).zip(cases) {
+    let site = migrated_again(site).await;
+    for (n, (before, may_run, _, after, has_risen)) in (1..).zip(cases) {
         let expected = (versions[n - 1] + u64::from(has_risen), after.map(str::to_owned));
         assert_eq!(told(&site, n).await, expected, "host-{n}");
-        let is_operators = before.is_some_and(|reason| reason != OWN_REASON);
+        let is_operators = before.is_some_and(|reason| reason != OWN_REASON || !may_run);
         assert_eq!(site.record(n).await.host.quarantine.is_some(), is_operators, "host-{n}");
     }
 }

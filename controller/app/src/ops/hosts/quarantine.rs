@@ -57,10 +57,14 @@ impl Operations {
             end_quarantine(&mut tx, &record).await?;
             tx.commit().await?;
         } else if record.is_quarantined_until_restart() {
+            let name = &record.host.name;
+            let end = if record.is_in_use_on_admin_network() {
+                "the release of its instance".to_owned()
+            } else {
+                format!("the host's restart, and `sitectl host explain {name}` says what that waits for")
+            };
             return Err(OpError::FailedPrecondition(format!(
-                "a tenant's system may still run on {0}, and would get onto the admin network: the quarantine ends with the \
-                 host's restart, and `sitectl host explain {0}` says what that waits for",
-                record.host.name
+                "a tenant's system may still run on {name}, and would get onto the admin network: the quarantine ends with {end}"
             )));
         } else {
             tx.confirm().await?;
@@ -115,7 +119,7 @@ async fn end_quarantine(tx: &mut Change<'_>, record: &HostRecord) -> Result<(), 
     tx.set_host_network(&host.id, host.desired_network_version, host.use_admin_network, None, now).await?;
     tx.remove_finding(&host.id, FENCED_QUARANTINE.id()).await?;
     if tx.host_record(&host.id).await?.is_quarantined() {
-        tx.describe("let the quarantine end with the host's restart");
+        tx.describe("ended the operator's quarantine, while the controller's own holds");
         return Ok(());
     }
     if let Some(instance) = &record.instance {

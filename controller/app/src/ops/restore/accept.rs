@@ -57,7 +57,9 @@ impl Operations {
         }
         self.renumber(&mut tx, &record, &dpu, now).await?;
         unfence(&mut tx, &self.store, &dpu, &held, now).await?;
-        tx.describe(format!("made DPU {} run the site's configuration", dpu.name));
+        let is_quarantined_now = !record.is_quarantined() && tx.host_record(&dpu.host).await?.is_quarantined();
+        let besides = if is_quarantined_now { ", which has quarantined the host" } else { "" };
+        tx.describe(format!("made DPU {} run the site's configuration{besides}", dpu.name));
         tx.commit().await?;
         tracing::warn!(dpu = %dpu.name, "an operator replaces what a fenced DPU runs with this site's configuration");
         Ok(())

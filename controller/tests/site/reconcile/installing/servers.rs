@@ -110,7 +110,7 @@ async fn a_tenant_is_told_when_operators_cut_its_server_off_or_stop_it() {
     let server = tenant.server().await;
     assert_eq!(server.state, "configuring");
     assert_eq!(server.conditions, ["quarantined"]);
-    assert!(tenant.sees().await.1.contains("have quarantined the host"));
+    assert!(tenant.sees().await.1.contains("has quarantined the host"));
 
     tenant.site.request("maintenance", &[("operation", "power_off"), ("approved", "true")]).await.unwrap();
     eventually("the server to be stopped", async || tenant.server().await.state == "stopped").await;
