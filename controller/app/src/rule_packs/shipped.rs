@@ -20,6 +20,16 @@ static CURRENT: Dir<'_> = include_dir!("$CARGO_MANIFEST_DIR/../../rules/managed_
 /// A directory for each release, written by `tests/releases/freeze`.
 static RELEASED: Dir<'_> = include_dir!("$CARGO_MANIFEST_DIR/../../rules/released");
 
+/// The number of each earlier release, with the commit that names its directory.
+const RELEASE_COMMITS: [(&str, &str); 6] = [
+    ("0.1.0", "3892588"),
+    ("0.2.0", "4a98ad9f"),
+    ("0.3.0", "561a43b1"),
+    ("0.4.0", "e88c0f99"),
+    ("0.5.0", "5360ecfc"),
+    ("0.6.0", "415d74cc"),
+];
+
 /// A pack that comes, or came, with the controller.
 #[derive(Debug, Clone, Copy)]
 pub struct ShippedPack(&'static Dir<'static>);
@@ -39,19 +49,18 @@ impl ShippedPack {
         RELEASED.dirs().map(Self)
     }
 
+    /// Returns the numbers of all releases whose packs this build has, the oldest first.
+    pub fn release_numbers() -> impl Iterator<Item = &'static str> {
+        RELEASE_COMMITS.iter().map(|(number, _)| *number).chain([Self::CURRENT_RELEASE])
+    }
+
     /// The pack of the release with this number or commit.
     #[must_use]
     pub fn of_release(name: &str) -> Option<Self> {
-        let commit = match name {
-            "0.1.0" => "3892588",
-            "0.2.0" => "4a98ad9f",
-            "0.3.0" => "561a43b1",
-            "0.4.0" => "e88c0f99",
-            "0.5.0" => "5360ecfc",
-            "0.6.0" => "415d74cc",
-            Self::CURRENT_RELEASE => return Some(Self::current()),
-            commit => commit,
-        };
+        if name == Self::CURRENT_RELEASE {
+            return Some(Self::current());
+        }
+        let commit = RELEASE_COMMITS.iter().find(|(number, _)| *number == name).map_or(name, |(_, commit)| commit);
         Self::released().find(|pack| pack.release() == Some(commit))
     }
 

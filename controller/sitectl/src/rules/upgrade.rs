@@ -143,7 +143,7 @@ impl Upgrade {
     }
 
     fn origin(&self, own: &[PackFile]) -> Result<ShippedPack, Failure> {
-        let releases = Vec::from_iter(ShippedPack::released().filter_map(ShippedPack::release)).join(", ");
+        let releases = Vec::from_iter(ShippedPack::release_numbers()).join(", ");
         match &self.from {
             Some(name) => ShippedPack::of_release(name)
                 .ok_or_else(|| Failure::Usage(format!("--from: there is no release `{name}`; known are {releases}"))),

@@ -105,7 +105,7 @@ fn an_upgrade_writes_the_line_or_corrects_it_where_it_is() {
         }
         let mut told = upgrade(dir.path(), &[]);
         if !lines.is_empty() {
-            assert!(!told.0 && told.1.contains("name the release with --from"), "{told:?}");
+            assert!(!told.0 && told.1.contains("name the release with --from (0.1.0, 0.2.0"), "{told:?}");
             told = upgrade(dir.path(), &["--from", release]);
         }
         assert!(told.0 && told.1.contains(&format!("+{}", line(CURRENT))), "{told:?}");
