@@ -76,6 +76,14 @@ pub struct Enforced {
     pub(crate) filters: Option<Filters>,
 }
 
+impl Enforced {
+    /// True if the DPU has said that it blocks all traffic of its host.
+    #[must_use]
+    pub fn is_quarantined(&self) -> bool {
+        self.filters.as_ref().is_some_and(|filters| filters.is_quarantined)
+    }
+}
+
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Filters {
     pub(crate) is_quarantined: bool,

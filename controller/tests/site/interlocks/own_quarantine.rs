@@ -2,10 +2,15 @@
 
 use app::ops::{Caller, Role};
 use fleet::Quarantine;
+use proto::forge::{DpuFilters, DpuHoldings, DpuNetworkStatus};
 use sqlx::Connection as _;
 
-use super::{activate, database::serving, pass, reach, rent, settle};
-use crate::support::{Database, ManagedSite, dpu, host, settings, shipped_pack};
+use super::{
+    activate,
+    database::{accept, restored_and_forced, serving},
+    pass, reach, rent, settle,
+};
+use crate::support::{Database, ManagedSite, dpu, healthy, host, settings, shipped_pack};
 
 on_each_database!(the_migration_keeps_an_operators_quarantine_and_renews_what_changes);
 
@@ -66,6 +71,23 @@ async fn a_rented_host_on_the_admin_network_is_cut_off_until_its_release() {
     site.release(&instance).await.unwrap();
     reach(&site, 1, "WaitingForCleanup/HostCleanup", settings).await;
     assert_eq!(told(&site, 1).await.1, None);
+}
+
+#[tokio::test]
+async fn a_quarantine_that_a_restore_has_lost_outlasts_the_acceptance_of_its_dpu() {
+    for is_quarantined in [true, false] {
+        let site = restored_and_forced(ManagedSite::start(1, "Ready").await).await;
+        let filters = Some(DpuFilters { is_quarantined, ..Default::default() });
+        let on_admin_network = DpuNetworkStatus {
+            network_config_version: Some(format!("V7-T{}", controller::Timestamp::now().micros())),
+            holdings: Some(DpuHoldings { filters, ..Default::default() }),
+            ..healthy(&dpu(1, 0))
+        };
+        site.report(on_admin_network).await.unwrap();
+        accept(&site).await.unwrap();
+        assert_eq!(told(&site, 1).await.1.is_some(), is_quarantined);
+        assert!(site.record(1).await.is_cleaning_due());
+    }
 }
 
 #[tokio::test]

@@ -1,6 +1,6 @@
 //! An operator has a fenced DPU run the site's configuration in place of what it runs.
 
-use fleet::{Dpu, HeldVersions, Holding, HostRecord, InstanceInterface};
+use fleet::{Dpu, Enforced, HeldVersions, Holding, HostRecord, InstanceInterface};
 use store::Tx;
 use types::Timestamp;
 
@@ -35,8 +35,12 @@ impl Operations {
         check_no_rival(&mut tx, &record).await?;
         if record.host.use_admin_network {
             let may_have_unknown_data = self.may_have_unknown_data(&record, &dpu, &held);
+            // A DPU on the admin network names no instance, even if its quarantine keeps a tenant's system off that network.
+            let is_cut_off = tx.with_holdings(|table| {
+                table.of(&dpu.id).and_then(|holdings| holdings.enforced.as_ref()).is_some_and(Enforced::is_quarantined)
+            });
             let may_serve_tenant = record.observations.values().any(|seen| seen.instance.is_some())
-                || (may_have_unknown_data && !has_reported_what_it_runs(&record, &dpu, &held));
+                || (may_have_unknown_data && (is_cut_off || !has_reported_what_it_runs(&record, &dpu, &held)));
             if may_serve_tenant {
                 keep_tenant_off_admin_network(&mut tx, &record, now).await?;
             }
