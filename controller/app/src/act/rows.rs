@@ -111,14 +111,7 @@ impl Rows {
                 let admin = self == Self::UseAdminNetwork;
                 tx.set_host_network(&host.id, host.desired_network_version, admin, host.quarantine.as_ref(), now)
                     .await?;
-                if admin
-                    && !record.is_quarantined()
-                    && fleet::TENANT_SYSTEM.is_set(record)
-                    && record.dpu_positions().is_some()
-                {
-                    tx.set_author(Some(&store::Author::controller("a tenant's system may run on the admin network")));
-                    tx.describe("quarantined the host");
-                }
+                describe_own_quarantine(tx, record, admin);
             }
             // An update that replaced another one has taken effect already.
             Self::PromoteUpdate
@@ -253,4 +246,20 @@ async fn remove_report(tx: &mut Tx, record: &HostRecord, action: &Action) -> Res
         tx.remove_health_report(&machine, source).await?;
     }
     Ok(())
+}
+
+/// Tells the audit log if the switch of the host's network has begun or ended the controller's own quarantine.
+fn describe_own_quarantine(tx: &mut Tx, before: &HostRecord, is_on_admin_network: bool) {
+    let depends_on_network =
+        before.host.quarantine.is_none() && fleet::TENANT_SYSTEM.is_set(before) && before.dpu_positions().is_some();
+    if !depends_on_network || before.host.use_admin_network == is_on_admin_network {
+        return;
+    }
+    let (what, why) = if is_on_admin_network {
+        ("quarantined the host", "a tenant's system may run on the admin network")
+    } else {
+        ("ended the quarantine", "the host has left the admin network")
+    };
+    tx.set_author(Some(&store::Author::controller(why)));
+    tx.describe(what);
 }
