@@ -1,7 +1,7 @@
 """The frozen site `directory`, whose rules are a site's directory, and whose work is not finished.
 
-Host 4 waits at a step of the site. The release of host 2 waits for a DPU whose agent is stopped, and so does the deletion
-of the VPC that its instance has used.
+Host 4 waits at a step of the site. The release of host 2 waits for a DPU whose agent is stopped, and so does the
+deletion of the VPC that its instance has used.
 """
 
 from collections.abc import Iterator
