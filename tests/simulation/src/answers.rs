@@ -2,33 +2,9 @@
 //! also collects the answers, so that `year/refusals.rs` can judge whether a request had to be accepted.
 
 use anyhow::{Result, ensure};
-use app::ops::Reason;
 use tonic::{Code, Response, Status};
 
-use crate::{logs::SECRET, site::Site};
-
-/// A request that the controller has refused.
-#[derive(Debug)]
-pub(crate) struct Refusal {
-    /// The request, in the words of the story.
-    pub(crate) what: String,
-    pub(crate) status: Status,
-    /// The caller has named this refusal as one that it expects.
-    pub(crate) is_expected: bool,
-}
-
-impl Refusal {
-    pub(crate) fn is_because(&self, reason: Reason) -> bool {
-        self.status.metadata().get(proto::ERROR_REASON).is_some_and(|given| given == reason.as_str())
-    }
-}
-
-/// The answers to the requests of one event or one runbook.
-#[derive(Debug, Default)]
-pub(crate) struct Answers {
-    pub(crate) has_acceptance: bool,
-    pub(crate) refusals: Vec<Refusal>,
-}
+use crate::{collected_answers::Refusal, logs::SECRET, site::Site};
 
 impl Site {
     /// Adds an answer to the story. Returns `None` for a refusal.

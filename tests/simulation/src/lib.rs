@@ -22,7 +22,7 @@
 //! isolation, safety, records, holds, logs     what must hold at any time
 //! judge, carelessness                         what must hold whatever a careless operator does
 //! own_steps                                   what must hold for the steps of a year's site
-//! answers                                     what must hold for each refusal
+//! answers, collected_answers                  what must hold for each refusal, and what a year keeps of them
 //! verdicts, circumstances, suspicions         how a check reports, and how long the product has to notice
 //! violation, known_faults                     the checks, and the faults that are not mended yet
 //! site                                        the machines, the controller, the order of everything
@@ -44,6 +44,7 @@ mod careless;
 mod carelessness;
 mod circumstances;
 mod clock;
+mod collected_answers;
 mod config;
 mod controller;
 mod database;

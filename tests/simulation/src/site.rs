@@ -23,10 +23,10 @@ use tokio::sync::mpsc;
 use tonic::Request;
 
 use crate::{
-    answers::Answers,
     bmc::Machines,
     carelessness::Carelessness,
     clock::Clock,
+    collected_answers::Answers,
     controller::{Controller, Setup},
     database::{Database, Pause},
     hbn::Hbn,

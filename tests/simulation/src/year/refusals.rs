@@ -11,7 +11,7 @@ use tonic::Code;
 
 use super::events::Event;
 use crate::{
-    answers::{Answers, Refusal},
+    collected_answers::{Answers, Refusal},
     site::Site,
     violation::Check,
 };

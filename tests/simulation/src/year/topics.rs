@@ -35,7 +35,7 @@ pub(super) async fn happen(site: &mut Site, event: &Event) -> Result<()> {
         Event::Fabric(event) => Box::pin(fabric::happen(site, event)).await,
         Event::Firmware(event) => Box::pin(firmware::happen(site, event)).await,
         Event::Hardware(event) => Box::pin(hardware::happen(site, event)).await,
-        Event::Recovery(event) => Box::pin(recovery::happen(site, event)).await,
+        Event::Recovery(event) => Box::pin(recovery::happen(site, event, &TOPICS)).await,
         Event::Rollouts(event) => Box::pin(rollouts::happen(site, event)).await,
         Event::RuleEdits(event) => Box::pin(rule_edits::happen(site, event)).await,
         Event::Tenants(event) => Box::pin(tenants::happen(site, event)).await,

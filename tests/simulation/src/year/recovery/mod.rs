@@ -20,7 +20,6 @@ use crate::{
         shown::Shown,
         tenants,
         topic::{Defect, Topic},
-        topics::TOPICS,
     },
 };
 
@@ -91,7 +90,8 @@ impl Topic for Recovery {
     }
 }
 
-pub(super) async fn happen(site: &mut Site, event: &RecoveryEvent) -> Result<()> {
+/// Carries out an event. If the database goes back, each of `topics` forgets what that has lost.
+pub(super) async fn happen(site: &mut Site, event: &RecoveryEvent, topics: &[&dyn Topic]) -> Result<()> {
     match *event {
         RecoveryEvent::AddHostAgain { host } => {
             site.world.recovery.deleted_hosts.remove(&(host - 1));
@@ -107,11 +107,11 @@ pub(super) async fn happen(site: &mut Site, event: &RecoveryEvent) -> Result<()>
         _ if site.controller.database.is_killed() => {}
         RecoveryEvent::DeleteHost { host } => delete_host(site, host - 1).await?,
         RecoveryEvent::BackUp => back_up(site).await?,
-        RecoveryEvent::Restore => go_back(site, WayBack::Restore).await?,
-        RecoveryEvent::CopyBack => go_back(site, WayBack::Copy).await?,
+        RecoveryEvent::Restore => go_back(site, WayBack::Restore, topics).await?,
+        RecoveryEvent::CopyBack => go_back(site, WayBack::Copy, topics).await?,
         RecoveryEvent::Resume { force } => site.resume_site(force).await?,
         RecoveryEvent::Recover => runbook::decide_about_all_hosts(site).await?,
-        RecoveryEvent::LoseDatabase { ref hosts } => lose_database(site, hosts).await?,
+        RecoveryEvent::LoseDatabase { ref hosts } => lose_database(site, hosts, topics).await?,
     }
     Ok(())
 }
@@ -141,20 +141,20 @@ async fn back_up(site: &mut Site) -> Result<()> {
     Ok(())
 }
 
-async fn go_back(site: &mut Site, way: WayBack) -> Result<()> {
+async fn go_back(site: &mut Site, way: WayBack, topics: &[&dyn Topic]) -> Result<()> {
     let Some(backup) = site.world.recovery.backup.take() else { return Ok(()) };
     site.go_back_to(&backup, way).await?;
-    tell_topics(site).await
+    tell_topics(site, topics).await
 }
 
-async fn tell_topics(site: &mut Site) -> Result<()> {
-    for topic in TOPICS {
+async fn tell_topics(site: &mut Site, topics: &[&dyn Topic]) -> Result<()> {
+    for topic in topics {
         topic.after_restore(site).await?;
     }
     Ok(())
 }
 
-async fn lose_database(site: &mut Site, hosts: &[usize]) -> Result<()> {
+async fn lose_database(site: &mut Site, hosts: &[usize], topics: &[&dyn Topic]) -> Result<()> {
     site.lose_database().await?;
     // The hosts come back with the passwords of the site file, not with those that the controller had changed.
     for bmc in site.hosts.iter().map(|host| &host.bmc).chain(site.dpus.iter().map(|dpu| &dpu.bmc)) {
@@ -170,5 +170,5 @@ async fn lose_database(site: &mut Site, hosts: &[usize]) -> Result<()> {
         site.machines.with(&host.bmc, Machine::restart_itself);
     }
     tenants::Tenants.found(site).await?;
-    tell_topics(site).await
+    tell_topics(site, topics).await
 }
