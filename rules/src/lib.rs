@@ -27,8 +27,9 @@ pub use ir::{
     pack::{Pack, StateKind},
     purpose::{Purpose, PurposeKind},
     purposes::Purposes,
+    release_line::{extended_release, extends_line, stated_releases, with_release},
     signature::{ArgumentType, Impact, KnownAction, KnownArgument},
-    site::{SHIPPED_DIR, SITE_ORDERS, STEP_RECORDS, extended_release, is_step_progress, stated_release},
+    site::{SHIPPED_DIR, SITE_ORDERS, STEP_RECORDS, is_step_progress},
     snapshot::{
         ActionRecord, ActionStatus, Answer, Area, Attestation, Bmc, CauseNow, Consent, Credentials, Decommission,
         DpfPhase, Dpu, DpuHealth, Fact, FactId, FactType, Failure, Firmware, Hardware, HardwareHealth, HealthAlert,

@@ -20,6 +20,7 @@ pub(crate) mod pack;
 pub(crate) mod purpose;
 pub(crate) mod purposes;
 pub(crate) mod read_set;
+pub(crate) mod release_line;
 pub(crate) mod signature;
 pub(crate) mod site;
 pub(crate) mod snapshot;

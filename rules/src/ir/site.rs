@@ -98,48 +98,7 @@ pub(crate) struct SiteParts {
     pub(crate) offered_notes: BTreeSet<Arc<str>>,
 }
 
-/// Returns the release that a rule file extends with a line such as `extends("0.6.0");`.
-///
-/// The line has to be found before any file can run, so it counts only at the beginning of a line.
-#[must_use]
-pub fn extended_release(text: &str) -> Option<&str> {
-    release_after("extends", text)
-}
-
-/// Returns the release that a rule file of a whole pack states with a line such as `based_on("0.7.0");`.
-///
-/// An upgrade reads the line in packs that do not load, so it counts only at the beginning of a line.
-#[must_use]
-pub fn stated_release(text: &str) -> Option<&str> {
-    release_after("based_on", text)
-}
-
-fn release_after<'a>(verb: &str, text: &'a str) -> Option<&'a str> {
-    text.trim_start_matches('\u{feff}').lines().find_map(|line| {
-        let arguments = line.trim_start().strip_prefix(verb)?.trim_start().strip_prefix('(')?;
-        let (release, _) = arguments.trim_start().strip_prefix('"')?.split_once('"')?;
-        Some(release)
-    })
-}
-
 /// True if these files are a site's, together with the shipped files that they extend.
 pub(crate) fn is_layered(sources: &BTreeMap<Arc<str>, Arc<str>>) -> bool {
     sources.keys().any(|file| file.starts_with(SHIPPED_DIR))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_release_is_found_however_the_line_is_typed() {
-        for text in
-            ["extends(\"0.6.0\");", "\u{feff}extends(\"0.6.0\");\r\n", "// Ours.\n  extends ( \"0.6.0\" ) ; // x"]
-        {
-            assert_eq!(extended_release(text), Some("0.6.0"), "{text:?}");
-        }
-        for text in ["// extends(\"0.6.0\");", "fn extends(h) { true }", "extends(0.6);", ""] {
-            assert_eq!(extended_release(text), None, "{text:?}");
-        }
-    }
 }

@@ -3,7 +3,7 @@
 //! **Invariant.** A pack is hashed and stored with its shipped rules, below [`SHIPPED_DIR`]. So no later build of the
 //! controller changes what a stored pack decides.
 
-use rules::{Diagnostic, LoadError, Place, SHIPPED_DIR, extended_release};
+use rules::{Diagnostic, LoadError, Place, SHIPPED_DIR, extends_line};
 use store::PackFile;
 
 use super::shipped::{ShippedPack, extension_of};
@@ -37,7 +37,7 @@ pub(super) fn completed(files: Vec<PackFile>) -> Vec<PackFile> {
 }
 
 fn unknown_release(file: &PackFile, release: &str) -> LoadError {
-    let line = file.text.lines().position(|line| extended_release(line).is_some()).unwrap_or_default() + 1;
+    let line = extends_line(&file.text).map_or(1, |(number, _)| number);
     let fault = Diagnostic {
         place: Place { file: file.path.as_str().into(), line, column: 1 },
         check: "extends",

@@ -3,7 +3,6 @@
 
 use std::collections::BTreeSet;
 
-use rules::stated_release;
 use store::PackFile;
 
 use super::paths::is_script;
@@ -14,7 +13,7 @@ pub(super) const RELEASE_FILE: &str = "based_on.rhai";
 /// Returns the releases that the lines of a pack state. A pack that loads has at most one.
 pub(super) fn stated_releases(files: &[PackFile]) -> BTreeSet<&str> {
     let scripts = files.iter().filter(|file| is_script(&file.path));
-    scripts.flat_map(|file| file.text.lines()).filter_map(stated_release).collect()
+    scripts.flat_map(|file| rules::stated_releases(&file.text)).collect()
 }
 
 /// Returns a pack with `release` in its `based_on` line. A pack without the line gets `shipped_text` in [`RELEASE_FILE`].
@@ -27,12 +26,8 @@ pub(super) fn with_release(own: &[PackFile], release: &str, shipped_text: &str) 
         }
         return files;
     }
-    let restated = |line: &str| match stated_release(line) {
-        Some(former) => line.replacen(&format!("\"{former}\""), &format!("\"{release}\""), 1),
-        None => line.to_owned(),
-    };
     for file in files.iter_mut().filter(|file| is_script(&file.path)) {
-        file.text = file.text.split_inclusive('\n').map(restated).collect();
+        file.text = rules::with_release(&file.text, release);
     }
     files
 }

@@ -106,13 +106,9 @@ impl Upgrade {
                 "{dir} extends release `{release}`, which this sitectl of {current} does not know"
             ))
         })?;
-        let moved_line = |line: &str| match rules::extended_release(line) {
-            Some(former) => line.replacen(&format!("\"{former}\""), &format!("\"{current}\""), 1),
-            None => line.to_owned(),
-        };
         let mut moved = files.clone();
         for (_, text) in moved.iter_mut().filter(|(path, _)| path.ends_with(".rhai")) {
-            *text = text.split_inclusive('\n').map(moved_line).collect();
+            *text = rules::with_release(text, current);
         }
         Ok((moved, Report { from: origin.release(), is_site_directory: true, ..Report::default() }))
     }
@@ -149,7 +145,7 @@ impl Upgrade {
                 .ok_or_else(|| Failure::Usage(format!("--from: there is no release `{name}`; known are {releases}"))),
             None => ShippedPack::origin_of(own).ok_or_else(|| {
                 let dir = self.dir.display();
-                let is_stated = own.iter().any(|file| rules::stated_release(&file.text).is_some());
+                let is_stated = own.iter().any(|file| rules::stated_releases(&file.text).next().is_some());
                 let why = if is_stated {
                     "states several releases with `based_on`, or one that this sitectl cannot take from that line:"
                 } else {

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use super::resolver::Resolver;
 use crate::{
-    ir::{diagnostic::Place, site::stated_release},
+    ir::{diagnostic::Place, release_line::stated_releases},
     lang::declare::Declarations,
 };
 
@@ -17,7 +17,7 @@ impl Resolver<'_> {
             self.diagnostics.error("based-on", &other.place, message, "keep one `based_on` in the pack");
         }
         let text = self.sources.get(&first.place.file);
-        if text.and_then(|text| stated_release(text)) != Some(&first.name) {
+        if text.and_then(|text| stated_releases(text).next()) != Some(&first.name) {
             let message = "an upgrade would not find this release in the file's text";
             self.diagnostics.error("based-on", &first.place, message, "put `based_on(\"…\");` on a line of its own");
         }
