@@ -25,16 +25,29 @@ pub(crate) async fn warn_if_rentable(controller: &mut Controller, subject: &str,
         terminal::warn(&format!("the alert has no --classification, so it keeps no host from being rented; {REMEDY}"));
         return;
     }
-    match hosts_under(controller, subject).await {
-        Ok(hosts) => {
-            if let Some(host) = hosts.iter().find(|host| is_rentable(host)) {
-                terminal::warn(&format!("the alert does not keep {} from being rented; {REMEDY}", host.name));
-            }
-        }
+    match first_rentable(controller, subject).await {
+        Ok(Some(host)) => terminal::warn(&format!("the alert does not keep {host} from being rented; {REMEDY}")),
+        Ok(None) => {}
         Err(failure) => terminal::warn(&format!("the alert is stored, but its effect is not known: {failure}")),
     }
 }
 
-pub(crate) fn is_rentable(host: &HostSummary) -> bool {
-    is_in_state_for(host, Purpose::Free) && host.instance_id.is_empty() && host.withheld.is_empty()
+/// Returns the name of a host under the subject that a tenant can get.
+async fn first_rentable(controller: &mut Controller, subject: &str) -> Result<Option<String>, Failure> {
+    for host in hosts_under(controller, subject).await? {
+        if is_rentable(controller, &host).await? {
+            return Ok(Some(host.name));
+        }
+    }
+    Ok(None)
+}
+
+/// True if a tenant can get the host now.
+pub(crate) async fn is_rentable(controller: &mut Controller, host: &HostSummary) -> Result<bool, Failure> {
+    if !is_in_state_for(host, Purpose::Free) || !host.instance_id.is_empty() || !host.withheld.is_empty() {
+        return Ok(false);
+    }
+    // A host that is about to leave its state is not withheld either, and stays there for as long as the site is paused.
+    let filter = ListHostsRequest { name_prefix: host.name.clone(), allocatable: Some(true), ..Default::default() };
+    Ok(controller.matching_hosts(&filter).await?.iter().any(|free| free.machine_id == host.machine_id))
 }

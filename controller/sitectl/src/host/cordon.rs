@@ -107,7 +107,7 @@ async fn check_blocked(controller: &mut Controller, rules: &RuleSet, hosts: &[Ho
         let snapshot: Snapshot = serde_json::from_str(&facts).map_err(|error| {
             Failure::Refused(format!("the cordon is stored, but this sitectl cannot read its effect: {error}"))
         })?;
-        if is_rentable(host) || rules.prevented_by(Prevented::Allocation, &snapshot).is_none() {
+        if rules.prevented_by(Prevented::Allocation, &snapshot).is_none() || is_rentable(controller, host).await? {
             unblocked.push(host.name.as_str());
         }
     }

@@ -104,3 +104,12 @@ async fn a_cordon_is_read_back() {
     ])
     .await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_cordon_counts_on_a_host_that_has_yet_to_leave_its_state() {
+    let desk = Desk::with_tenants(1).await;
+    desk.controller.acknowledge_all(1).await;
+    desk.controller.request("decommission", &[]).await.unwrap();
+    desk.expect(&[("host cordon host-1", 0, "host-1 is out of service")]).await;
+    assert_eq!(desk.controller.list_hosts().await[0].withheld, "", "the rules would move the host on");
+}
