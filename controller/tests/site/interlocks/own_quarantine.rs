@@ -150,3 +150,24 @@ async fn the_migration_keeps_an_operators_quarantine_and_renews_what_changes(dat
         assert_eq!(site.record(n).await.host.quarantine.is_some(), is_operators, "host-{n}");
     }
 }
+
+#[tokio::test]
+async fn an_acceptance_announces_no_quarantine_that_it_ends() {
+    let site = ManagedSite::start(1, "Ready").await;
+    let instance = site.create_instance(1, &site.create_vpc().await).await;
+    site.write(async |tx| tx.note_tenant_system(&host(1), controller::Timestamp::now()).await.unwrap()).await;
+    assert!(site.record(1).await.is_quarantined());
+
+    let site = restored_and_forced(site).await;
+    let holdings = Some(DpuHoldings { filters: Some(DpuFilters::default()), ..Default::default() });
+    site.report(DpuNetworkStatus { instance_id: Some(instance), holdings, ..serving(1, 7) }).await.unwrap();
+    let record = site.record(1).await;
+    let effects = site.app.operations().accept_effects(&site.store.cached().await.unwrap(), &record, &record.dpus[0]);
+    assert!(!effects.is_empty() && effects.iter().all(|effect| !effect.contains("quarantine")), "{effects:?}");
+
+    let operator = Caller::new(Role::Operator, Some(::store::Author { name: "ada".into(), ..Default::default() }));
+    site.app.operations().accept_dpu(&operator, "host-1-dpu0").await.unwrap();
+    assert_eq!(told(&site, 1).await.1, None);
+    let audited = last_audit_event(&site).await;
+    assert!(audited.ends_with("which has ended the host's quarantine"), "{audited}");
+}

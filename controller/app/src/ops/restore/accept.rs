@@ -61,8 +61,11 @@ impl Operations {
         }
         self.renumber(&mut tx, &record, &dpu, now).await?;
         unfence(&mut tx, &self.store, &dpu, &held, now).await?;
-        let is_quarantined_now = !record.is_quarantined() && tx.host_record(&dpu.host).await?.is_quarantined();
-        let besides = if is_quarantined_now { ", which has quarantined the host" } else { "" };
+        let besides = match (record.is_quarantined(), tx.host_record(&dpu.host).await?.is_quarantined()) {
+            (false, true) => ", which has quarantined the host",
+            (true, false) => ", which has ended the host's quarantine",
+            _ => "",
+        };
         tx.describe(format!("made DPU {} run the site's configuration{besides}", dpu.name));
         tx.commit().await?;
         tracing::warn!(dpu = %dpu.name, "an operator replaces what a fenced DPU runs with this site's configuration");

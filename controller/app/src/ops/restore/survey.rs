@@ -173,6 +173,12 @@ impl Operations {
         };
         let whom = format!("instance {} of {}", instance.id_and_name(), instance.tenant);
         let Ok(config) = self.config_of(record) else { return };
+        // The acceptance leaves the host on its tenant's network, where the controller's own quarantine does not hold.
+        let mut accepted = record.clone();
+        if lost_hand_over::is_shown_by_dpus(record) {
+            accepted.host.use_admin_network = false;
+        }
+        let record = &accepted;
         let for_boots =
             self.boot_service().map(|boot| boot_rules(&config.network, record, boot.url())).unwrap_or_default();
         let ways = changes_by_accepting(&config.network, record, dpu, &site.networks(), &for_boots, today.as_ref());
