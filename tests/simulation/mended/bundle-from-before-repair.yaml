@@ -1,8 +1,4 @@
 title: The simulated operator approves a boot from before a repair, and with it the UEFI that a tenant has flashed
-# This is the known fault retry-of-pending-bundle.
-shows:
-  - check: step
-    says: ["the runbook of `UntrustedBoot`", "has no recorded failure to retry from"]
 events:
   - tenants: {do: create_server, tenant: amber, name: a, host: 3}
   - tenants: {do: create_server, tenant: amber, name: b, host: 5}

@@ -50,12 +50,11 @@ pub(super) fn requests(record: &HostRecord) -> rules::Requests {
 }
 
 /// A request to retry is for the failure that it was made after, not for a later one. Without a failure, it is for the
-/// state in which a release waits.
+/// state in which the host waits.
 pub(crate) fn is_current_retry(record: &HostRecord, asked_at: Timestamp) -> bool {
-    let is_released = record.instance.as_ref().is_some_and(|instance| instance.deletion_requested_at.is_some());
     match &record.life.failure {
         Some(failure) => asked_at > failure.at,
-        None => is_released && asked_at.micros() > record.life.version.micros(),
+        None => asked_at.micros() > record.life.version.micros(),
     }
 }
 

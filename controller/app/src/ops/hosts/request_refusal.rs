@@ -68,7 +68,7 @@ fn turned_off(switch: &str) -> String {
 
 fn retry(queries: &RuleQueries, record: &HostRecord, asked: &Request) -> Option<String> {
     let Some(failure) = &record.life.failure else {
-        // It also ends the wait of a release for a DPU.
+        // Some waits end with it, too: that of a release for a DPU, and that of a host whose boot is not trusted.
         let moves = matches!(queries.decision_with(record, asked), Decision::Go(_))
             && !matches!(queries.decision_without(record, asked.kind), Decision::Go(_));
         return (!moves)

@@ -1,11 +1,4 @@
 title: "`host retry` is refused for a host that waits for a bundle, so repaired firmware is not measured again"
-shows:
-  - check: step
-    says: ["the runbook of `UntrustedBoot`", "has no recorded failure to retry from", "/PendingBundle"]
-  - check: idle
-    says: ["/PendingBundle is sound and idle", "the controller knows no update that explains the change"]
-  - check: rest
-    says: ["/PendingBundle: Waiting for a bundle", "the controller knows no update that explains the change"]
 events:
   - tenants: {do: create_server, tenant: amber, name: a, host: 3}
   - rest
