@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use app::{
     Held,
     state_map::StateCounts,
-    trouble::{AttentionGroup, Trouble},
+    trouble::{AttentionGroup, Trouble, is_in_emergency},
 };
 use fleet::{HostRecord, natural_key};
 use proto::{
@@ -163,6 +163,7 @@ impl Census {
         let mut messages = reports.flat_map(|applied| &applied.report.alerts).map(|alert| alert.message.as_str());
         let alert_message = clipped(messages.find(|message| !message.is_empty()).unwrap_or_default(), 200);
         let reason = match (trouble, &record.life.failure) {
+            _ if is_in_emergency(&host) => host.headline,
             (Trouble::NeedsOperator, Some(failure)) => format!("{}; {}", failure.cause, host.reason),
             (Trouble::Withheld, _) => host.withheld,
             (Trouble::Quarantined, _) => record.quarantine().and_then(|it| it.reason).unwrap_or_default(),

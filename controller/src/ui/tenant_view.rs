@@ -36,7 +36,8 @@ impl TenantView {
 
     pub(super) fn tone(&self) -> &'static str {
         match self.actual_state.as_str() {
-            "ready" => "good",
+            "ready" if self.state_details.is_empty() => "good",
+            "ready" => "late",
             "failed" | "invalid" => "bad",
             _ => "used",
         }

@@ -132,13 +132,23 @@ impl RuleSet {
     /// The alerts that the rules raise themselves in the report that hosts are judged by. No stored report has them.
     #[must_use]
     pub fn raised_alerts(&self, snapshot: &Snapshot) -> Vec<AlertSeen> {
+        self.alerts_from(snapshot, |content| matches!(content, Content::Made(_)))
+    }
+
+    /// Returns all alerts of the report that hosts are judged by. Those of a report that another replaces are not in it.
+    #[must_use]
+    pub fn judged_alerts(&self, snapshot: &Snapshot) -> Vec<AlertSeen> {
+        self.alerts_from(snapshot, |_| true)
+    }
+
+    fn alerts_from(&self, snapshot: &Snapshot, is_wanted: fn(&Content<'_>) -> bool) -> Vec<AlertSeen> {
         let mut alerts = Vec::new();
         let Some(report) = self.views.judged_by else { return alerts };
-        // `prevented_by` tells of a report that cannot be composed.
         let env = self.env(snapshot);
+        // `prevented_by` tells of a report that cannot be composed.
         let _ = self.reports.visit(ReportRef { report, dpu: None }, &env, &mut |part| {
-            if let Content::Made(alert) = part.content {
-                alerts.push(seen(&part.worded(alert, &env), &part));
+            if is_wanted(&part.content) {
+                alerts.extend(part.alerts().iter().map(|alert| seen(&part.worded(alert, &env), &part)));
             }
             true
         });

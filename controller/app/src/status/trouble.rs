@@ -5,10 +5,15 @@ use std::{cmp::Reverse, collections::BTreeSet, time::Duration};
 
 use fleet::{HostRecord, OutcomeKind};
 use proto::site::HostSummary;
-use rules::{RuleSet, Snapshot, StateKind};
+use rules::{Purpose, RuleSet, Snapshot, StateKind};
 use serde::Serialize;
-use types::{HealthAlert, Timestamp};
+use types::Timestamp;
 
+use super::{
+    dpu_health::silence_limit,
+    gravity::{Gravity, RankedAlerts, began_at},
+    headline::headline,
+};
 use crate::facts;
 
 /// Age from which an alert counts. Each change of a DPU's configuration brings one for half a minute.
@@ -81,6 +86,20 @@ impl Trouble {
     }
 }
 
+/// True if a host is in danger, or if its tenant is cut off by an alert that lasts. It is then shown like a failed one.
+#[must_use]
+pub fn is_in_emergency(host: &HostSummary) -> bool {
+    let is_in_use = host.purposes.iter().any(|purpose| purpose == Purpose::InUse.name());
+    let has_outage = is_in_use && host.gravity == Gravity::Critical.name() && Trouble::Alerting.applies_to(host);
+    has_outage || is_in_danger(host)
+}
+
+/// True if an alert of the host, such as a leak, endangers machines or people.
+#[must_use]
+pub fn is_in_danger(host: &HostSummary) -> bool {
+    host.gravity == Gravity::Danger.name()
+}
+
 /// What is known of a host that can make it need attention: the one definition of each [`Trouble`].
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) struct Conditions {
@@ -91,22 +110,37 @@ pub(crate) struct Conditions {
     is_quarantined: bool,
     /// When its oldest alert began.
     alerting_since: Option<Timestamp>,
+    /// From this time on, a critical alert counts as an outage of its tenant.
+    outage_from: Option<Timestamp>,
 }
 
 impl Conditions {
     pub(crate) fn of(record: &HostRecord, rules: &RuleSet, snapshot: &Snapshot, is_unallocatable: bool) -> Self {
-        Self::with(record, rules, facts::is_overdue(snapshot, rules), is_unallocatable)
+        let alerts = RankedAlerts::of(record, rules, snapshot);
+        Self::with(record, rules, &alerts, facts::is_overdue(snapshot, rules), is_unallocatable)
     }
 
-    fn with(record: &HostRecord, rules: &RuleSet, is_over_limit: bool, is_unallocatable: bool) -> Self {
+    fn with(
+        record: &HostRecord,
+        rules: &RuleSet,
+        alerts: &RankedAlerts,
+        is_over_limit: bool,
+        is_unallocatable: bool,
+    ) -> Self {
         Self {
             needs_operator: rules.state_kind(&record.life.state) == Some(StateKind::WaitsForOperator),
             has_error: record.life.outcome.kind == OutcomeKind::Error,
             is_over_limit,
             is_unallocatable,
             is_quarantined: record.is_quarantined(),
-            alerting_since: stored_alerts(record).map(|alert| alert.in_alert_since.unwrap_or_default()).min(),
+            alerting_since: notable_alerts(record, alerts).map(|(_, since)| since).min(),
+            outage_from: outage_from(record, rules, alerts),
         }
+    }
+
+    /// True if a tenant's host should be running, and has a critical alert that lasts.
+    pub(crate) fn has_outage(self, now: Timestamp) -> bool {
+        self.outage_from.is_some_and(|from| from <= now)
     }
 
     /// The worst first.
@@ -146,7 +180,22 @@ impl AttentionGroup {
     }
 }
 
-/// Adds `trouble`, `troubles` and `gist` to a summary. `withheld_by` is the cause of `withheld` that hosts can have in common.
+/// Adds `trouble`, `troubles`, `gist`, `gravity` and `headline` to a summary. `withheld_by` is the cause of `withheld`
+/// that hosts can have in common.
+#[must_use]
+pub fn assessed(
+    host: HostSummary,
+    record: &HostRecord,
+    withheld_by: &str,
+    rules: &RuleSet,
+    snapshot: &Snapshot,
+) -> HostSummary {
+    let alerts = RankedAlerts::of(record, rules, snapshot);
+    assessed_by(host, record, withheld_by, rules, &alerts, Timestamp::from_micros(snapshot.now))
+}
+
+/// Is like [`assessed`], but knows only the alerts of stored reports.
+#[deprecated(note = "use `assessed`, which also knows the alerts that the rules raise")]
 pub fn with_trouble(
     host: HostSummary,
     record: &HostRecord,
@@ -154,8 +203,20 @@ pub fn with_trouble(
     rules: &RuleSet,
     now: Timestamp,
 ) -> HostSummary {
-    let probes = lasting_alerts(record, now);
-    let conditions = Conditions::with(record, rules, host.above_sla, !host.withheld.is_empty());
+    assessed_by(host, record, withheld_by, rules, &RankedAlerts::default(), now)
+}
+
+fn assessed_by(
+    host: HostSummary,
+    record: &HostRecord,
+    withheld_by: &str,
+    rules: &RuleSet,
+    alerts: &RankedAlerts,
+    now: Timestamp,
+) -> HostSummary {
+    let lasting = notable_alerts(record, alerts).filter(|(_, since)| now.since(*since) >= LASTING);
+    let probes = BTreeSet::from_iter(lasting.map(|(probe, _)| probe));
+    let conditions = Conditions::with(record, rules, alerts, host.above_sla, !host.withheld.is_empty());
     let trouble = conditions.troubles(now).next();
     let gist_of = |reason: &str| gist(reason, |word| record.names().any(|name| name == word));
     // What tells groups apart comes first, as narrow tables cut the rest.
@@ -166,20 +227,43 @@ pub fn with_trouble(
         (Some(Trouble::Alerting), _) => format!("alert {}", Vec::from_iter(probes).join(", ")),
         _ => gist_of(&host.reason),
     };
-    let troubles = conditions.troubles(now).map(|trouble| trouble.name().to_owned()).collect();
-    HostSummary { trouble: trouble.map(Trouble::name).unwrap_or_default().to_owned(), troubles, gist, ..host }
+    HostSummary {
+        trouble: trouble.map(Trouble::name).unwrap_or_default().to_owned(),
+        troubles: conditions.troubles(now).map(|trouble| trouble.name().to_owned()).collect(),
+        gist,
+        gravity: alerts.gravest().map(|(gravity, _)| gravity.name()).unwrap_or_default().to_owned(),
+        headline: headline(&host, record, rules, alerts),
+        ..host
+    }
 }
 
-/// The alerts on a host, its DPUs and its rack.
-fn stored_alerts(record: &HostRecord) -> impl Iterator<Item = &HealthAlert> {
-    record.health.values().flatten().chain(&record.rack_health).flat_map(|applied| &applied.report.alerts)
+/// Returns the probes for which a host needs attention once they last, each with its beginning. A danger counts at once.
+fn notable_alerts<'a>(record: &'a HostRecord, judged: &'a RankedAlerts) -> impl Iterator<Item = (&'a str, Timestamp)> {
+    let stored = record.health.values().flatten().chain(&record.rack_health).flat_map(|applied| &applied.report.alerts);
+    // A fault that the rules raise withholds a free host, but nothing else would show it on a rented one.
+    let faults = judged.at_least(Gravity::Fault).filter(|_| is_rented(record)).map(|seen| &seen.alert);
+    let dangers = judged.at_least(Gravity::Danger).map(|seen| (seen.alert.id.as_str(), Timestamp::default()));
+    stored.chain(faults).map(|alert| (alert.id.as_str(), began_at(alert))).chain(dangers)
 }
 
-/// The probes of the alerts on a host, its DPUs and its rack that have lasted.
-fn lasting_alerts(record: &HostRecord, now: Timestamp) -> BTreeSet<&str> {
-    let lasting =
-        stored_alerts(record).filter(|alert| alert.in_alert_since.is_none_or(|since| now.since(since) >= LASTING));
-    lasting.map(|alert| alert.id.as_str()).collect()
+fn is_rented(record: &HostRecord) -> bool {
+    record.instance.as_ref().is_some_and(|instance| instance.deletion_requested_at.is_none())
+}
+
+/// Returns from when a critical alert counts as an outage. In other states, the time limits watch over a tenant's host.
+fn outage_from(record: &HostRecord, rules: &RuleSet, alerts: &RankedAlerts) -> Option<Timestamp> {
+    let state = &record.life.state;
+    let should_run = rules.is_for(Purpose::InUse, state) || rules.is_for(Purpose::NetworkUpdate, state);
+    if !is_rented(record) || !should_run {
+        return None;
+    }
+    let switched_at = record.finding(&record.host.id, rules::Bmc::last_power_request).map(|command| command.at);
+    let counts_from = |began: Timestamp| match switched_at {
+        // The DPUs of a host that was off keep their alerts until they have started.
+        Some(switched_at) if began < switched_at => switched_at.after(silence_limit(rules)),
+        _ => began.after(LASTING),
+    };
+    alerts.critical().map(|seen| counts_from(began_at(&seen.alert))).min()
 }
 
 /// A reason without its details, and without what is only true of one host: its names, and the addresses of its BMCs.

@@ -5,10 +5,11 @@ use std::{
     time::SystemTime,
 };
 
-use app::Trouble;
+use app::{Trouble, trouble::is_in_emergency};
 use proto::site::{HostSummary, PendingRequest};
 
 use crate::{
+    headline::headline,
     output::{GAP, NARROWEST_TEXT, Overflow, ago, clock, grid, instant},
     terminal::Tone,
 };
@@ -80,18 +81,7 @@ impl Column {
             Self::Alerts => host.alerts.join(","),
             Self::Requests => requests(host, |request| request.since.clone()),
             Self::Id => host.machine_id.clone(),
-            Self::Reason => {
-                let quarantine = if host.quarantined { "in quarantine; " } else { "" };
-                // The rules' reason says nothing of requests that they do not read in this state.
-                let pending = host.requests.first().filter(|request| !request.waits_for.is_empty());
-                let pending = pending.filter(|request| !request.waits_for.contains(&host.reason));
-                let waits = pending.map(|request| format!("; {} waits for {}", request.kind, request.waits_for));
-                match host.withheld.as_str() {
-                    "" if host.quarantined && host.reason.is_empty() => "in quarantine".to_owned(),
-                    "" => format!("{quarantine}{}{}", host.reason, waits.unwrap_or_default()),
-                    why => format!("{quarantine}cannot be allocated: {why}"),
-                }
-            }
+            Self::Reason => headline(host).to_owned(),
         }
     }
 
@@ -140,6 +130,7 @@ pub(super) fn usual(hosts: &[HostSummary], width: Option<u16>, now: SystemTime) 
 pub(crate) fn tone(host: &HostSummary) -> Tone {
     match Trouble::of(host) {
         Some(Trouble::NeedsOperator | Trouble::Error | Trouble::AboveLimit) => Tone::Trouble,
+        _ if is_in_emergency(host) => Tone::Trouble,
         Some(Trouble::Withheld | Trouble::Quarantined | Trouble::Alerting) => Tone::Warning,
         None => Tone::Plain,
     }

@@ -11,7 +11,10 @@ use proto::{
 };
 use serde::Serialize;
 
-use crate::output::{Listing, fields, table};
+use crate::{
+    headline::headline,
+    output::{Listing, fields, table},
+};
 
 /// An instance as operators see it: flat, and with names instead of ids.
 #[derive(Serialize)]
@@ -117,7 +120,7 @@ impl View {
         let state = nico_state(&instance);
         let actual_state = state_of(&instance);
         let machine_id = instance.machine_id.unwrap_or_default().id;
-        let host_state = host.map(|host| match host.reason.as_str() {
+        let host_state = host.map(|host| match headline(host) {
             "" => host.state.clone(),
             reason => format!("{}: {reason}", host.state),
         });

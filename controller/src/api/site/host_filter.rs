@@ -104,9 +104,9 @@ impl SiteService {
     }
 
     /// A host with what its rules say of it, and its alerts, including those that the rules raise.
-    pub(super) fn summary_and_alerts(&self, record: &HostRecord) -> (site::HostSummary, Vec<site::Alert>) {
-        let (rules, now) = (self.packs.rules().of(record), Timestamp::now());
-        let snapshot = self.ops.queries().snapshot(record, now);
+    pub(crate) fn summary_and_alerts(&self, record: &HostRecord) -> (site::HostSummary, Vec<site::Alert>) {
+        let rules = self.packs.rules().of(record);
+        let snapshot = self.ops.queries().snapshot(record, Timestamp::now());
         let mut alerts = summary::alerts(record);
         alerts.extend(rules.raised_alerts(&snapshot).into_iter().map(seen_alert));
         let blocker = unallocatable(&rules, record, &snapshot);
@@ -117,10 +117,8 @@ impl SiteService {
             alerts: BTreeSet::from_iter(alerts.iter().map(|alert| &alert.probe)).into_iter().cloned().collect(),
             ..summary::host(record, rules.purposes())
         };
-        (
-            app::trouble::with_trouble(host, record, &blocker.map(Blocker::cause).unwrap_or_default(), &rules, now),
-            alerts,
-        )
+        let withheld_by = blocker.map(Blocker::cause).unwrap_or_default();
+        (app::trouble::assessed(host, record, &withheld_by, &rules, &snapshot), alerts)
     }
 }
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use app::Trouble;
+use app::{Trouble, trouble::is_in_emergency};
 use fleet::{HostRecord, SiteCache, hardware::HardwareSummary};
 use maud::{Markup, html};
 use proto::site::{HostSummary, ListHostsRequest};
@@ -152,8 +152,9 @@ impl Row for ListedHost {
             td.text {
                 @if self.is_planned { (planned_badge()) " " }
                 @if !host.interlock.is_empty() { (badge("bad", "Held")) " " }
+                @if is_in_emergency(host) { (badge("bad", "Urgent")) " " }
                 @for trouble in Trouble::all_of(host) { (trouble_badge(trouble)) " " }
-                (message(if host.withheld.is_empty() { &host.reason } else { &host.withheld }, 240))
+                (message(&host.headline, 240))
             }
         }
     }

@@ -1,9 +1,9 @@
 //! The commands that an operator may want for a host.
 
-use app::{Trouble, facts::AGENT_SOURCE};
+use app::{Trouble, facts::AGENT_SOURCE, trouble::is_in_danger};
 use fleet::{AppliedReport, HELD_SOURCE, HostRecord};
 use maud::{Markup, html};
-use proto::site::HostDetail;
+use proto::site::{HostDetail, HostSummary};
 
 use super::panel::{Condition, Panel};
 use crate::ui::command::Command;
@@ -15,14 +15,17 @@ const MAX_SUGGESTIONS: usize = 8;
 const CORDON_SOURCE: &str = "cordon";
 
 /// Returns the commands that the host's situation suggests.
-pub(super) fn suggestions(record: &HostRecord, detail: &HostDetail, trouble: Option<Trouble>) -> Vec<Markup> {
+pub(super) fn suggestions(record: &HostRecord, host: &HostSummary, detail: &HostDetail) -> Vec<Markup> {
     let name = &record.host.name;
     let of_host = |words| Command::new(words).argument(name);
+    if is_in_danger(host) {
+        return in_danger(record);
+    }
     let mut all = Vec::new();
     if record.life.failure.is_some() {
         all.push(of_host("host retry").html("Retry what failed"));
     }
-    if trouble == Some(Trouble::NeedsOperator) && record.instance.is_none() {
+    if Trouble::of(host) == Some(Trouble::NeedsOperator) && record.instance.is_none() {
         all.push(of_host("host reset").html("Start its lifecycle again"));
     }
     if record.host.quarantine.is_some() {
@@ -37,6 +40,22 @@ pub(super) fn suggestions(record: &HostRecord, detail: &HostDetail, trouble: Opt
     }
     all.extend(report_removals(record));
     all.truncate(MAX_SUGGESTIONS);
+    all
+}
+
+/// Returns the first steps for a host that leaks. Whatever would put it back into service has to wait.
+fn in_danger(record: &HostRecord) -> Vec<Markup> {
+    let of_host = |words| Command::new(words).argument(&record.host.name);
+    let power_off = match record.instance {
+        Some(_) => of_host("host power").words("off --force").html("Turn it off, which interrupts its tenant"),
+        None => of_host("host power").words("off").html("Turn it off"),
+    };
+    let mut all = vec![power_off];
+    let reports = record.health.get(&record.host.id).map(Vec::as_slice).unwrap_or_default();
+    if !removable_sources(reports).any(|source| source == CORDON_SOURCE) {
+        all.push(of_host("host cordon").html("Take it out of service"));
+    }
+    all.push(of_host("host sensors").html("See what its sensors say"));
     all
 }
 

@@ -13,7 +13,7 @@ mod timeline;
 mod why;
 mod wipes;
 
-use app::{Trouble, dpu_health::silence_limit};
+use app::{Trouble, dpu_health::silence_limit, trouble::is_in_emergency};
 use maud::{Markup, html};
 use proto::site::{
     Explanation, HostDetail, HostHistoryRequest, HostRef, HostSummary, ListWipesRequest, Wipe, site_server::Site as _,
@@ -126,7 +126,7 @@ pub(super) async fn load(sources: &PageSources, name: &str) -> Result<HostPage, 
         None => None,
     };
     Ok(HostPage {
-        verdict: verdict(&explanation),
+        verdict: verdict(&explanation, &summary),
         trouble,
         planned: is_planned(&summary, &record, &rules),
         machine: machine::Machine::new(&record, detail.hardware.as_ref(), read),
@@ -136,7 +136,7 @@ pub(super) async fn load(sources: &PageSources, name: &str) -> Result<HostPage, 
         rule_texts: explanation.arms.iter().map(|arm| why::rule_text(&rules, arm)).collect(),
         dpus: detail.dpus.drain(..).map(|status| dpus::DpuCard::new(status, &record, silent_before)).collect(),
         timeline: timeline::entries(&summary, history.into_inner(), actions, &detail.alerts, &rules, now),
-        suggestions: commands::suggestions(&record, &detail, trouble),
+        suggestions: commands::suggestions(&record, &summary, &detail),
         wipes,
         console: console_tail(sources, &record).await?,
         parts: sources.packs.switches().sensors.then(|| sensors::PartFaults::of(&record)),
@@ -151,9 +151,13 @@ pub(super) async fn load(sources: &PageSources, name: &str) -> Result<HostPage, 
     })
 }
 
-fn verdict(seen: &Explanation) -> String {
+fn verdict(seen: &Explanation, summary: &HostSummary) -> String {
     let Explanation { host, state, next_state, reason, .. } = seen;
+    let is_only_waiting = seen.outcome == "wait" && seen.action_error.is_empty() && seen.withheld.is_empty();
     let sentence = match seen.outcome.as_str() {
+        _ if is_in_emergency(summary) || (is_only_waiting && summary.reason == *reason) => {
+            format!("{host} is in {state}: {}", summary.headline)
+        }
         _ if !seen.action_error.is_empty() => {
             format!("{host} stays in {state}, as an action failed: {}", seen.action_error)
         }
@@ -182,6 +186,7 @@ impl View for HostPage {
         let problems = problems.items(now);
         let panels = self.panels(now);
         let tone = match self.trouble {
+            _ if is_in_emergency(&self.summary) && !self.planned => "bad",
             Some(trouble) if !self.planned => trouble.tone(),
             _ => "used",
         };

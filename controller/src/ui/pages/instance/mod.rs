@@ -74,10 +74,7 @@ pub(super) async fn load(sources: &PageSources, name: &str, filters: Filters) ->
         seen,
         host: record.host.name.clone(),
         host_state: record.life.state.to_string(),
-        host_reason: match record.life.outcome.kind {
-            fleet::OutcomeKind::Go => String::new(),
-            _ => clipped(&record.life.outcome.reason, 600),
-        },
+        host_reason: clipped(&sources.site.summary_and_alerts(&record).0.headline, 600),
         rack: record.host.rack.clone().unwrap_or_default(),
         quarantined: record.is_quarantined(),
         created_at: instance.created_at.to_string(),
