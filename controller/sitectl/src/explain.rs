@@ -10,6 +10,16 @@ use crate::{
     work,
 };
 
+/// Is like [`text`], but only counts the arms that were skipped.
+pub(crate) fn brief(answer: &Explanation, now: SystemTime) -> String {
+    let mut shortened = answer.clone();
+    shortened.arms.retain(|arm| arm.result != "skipped");
+    match answer.arms.len() - shortened.arms.len() {
+        0 => text(answer, now),
+        skipped => format!("{}\n\nskipped rules: {skipped}, which `--all-rules` lists", text(&shortened, now)),
+    }
+}
+
 /// The decision first, then its reasons, then every arm that was evaluated.
 pub(crate) fn text(answer: &Explanation, now: SystemTime) -> String {
     let since = since(&answer.state_since, answer.sla_seconds, answer.above_sla, now);

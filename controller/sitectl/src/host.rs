@@ -116,6 +116,9 @@ pub(crate) enum HostCommand {
     Explain {
         /// Machine id or name
         host: String,
+        /// Also lists the rules that were skipped, with the facts that they read
+        #[arg(long)]
+        all_rules: bool,
     },
     /// Lists a host's state transitions, newest first, and the restarts and times of its ways to a tenant
     #[command(after_help = "Example:\n  sitectl host history host-1")]
@@ -280,12 +283,18 @@ pub(crate) async fn run(command: HostCommand, mut controller: Controller, format
             };
             format.answer(&search::read_host(controller, host, get).await?, show)
         }
-        HostCommand::Explain { host } => {
+        HostCommand::Explain { host, all_rules } => {
             let answer = match site.explain_host(HostRef { host: host.clone() }).await {
                 Ok(answer) => answer.into_inner(),
                 Err(status) => return Err(expected::instead_of(failure(status), &host, &mut controller).await),
             };
-            format.answer(&answer, |answer| explain::text(answer, SystemTime::now()))
+            format.answer(&answer, |answer| {
+                if all_rules {
+                    explain::text(answer, SystemTime::now())
+                } else {
+                    explain::brief(answer, SystemTime::now())
+                }
+            })
         }
         HostCommand::History { host, limit, snapshots } => {
             let request = HostHistoryRequest { host, limit, with_snapshots: snapshots };

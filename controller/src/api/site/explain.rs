@@ -8,11 +8,11 @@ use app::{
     pending::reason_with_macs,
     rule_packs::unallocatable,
 };
-use fleet::{ActionStatus, CIRCLE_SOURCE, Dpu, HELD_SOURCE, HostRecord, SiteCache};
+use fleet::{ActionStatus, Dpu, HostRecord, SiteCache};
 use proto::site;
 use types::Timestamp;
 
-use super::{results::results_to_proto, service::SiteService, summary, work::work_of_host};
+use super::{results::results_to_proto, service::SiteService, work::work_of_host};
 
 impl SiteService {
     pub(super) async fn explain(&self, site: &SiteCache, request: site::HostRef) -> Result<site::Explanation, OpError> {
@@ -62,11 +62,9 @@ impl SiteService {
             "disk".clone_into(&mut boots.target);
         }
         answer.reason = reason_with_macs(&record, rules.purposes(), &answer.reason);
-        // No rule reads the alerts of a fenced DPU and of a circle, but they say why the host gets nowhere.
-        let is_own = |alert: &site::Alert| [CIRCLE_SOURCE, HELD_SOURCE].contains(&alert.source.as_str());
-        let own = summary::alerts(&record).into_iter().filter(is_own);
-        let unlisted: Vec<_> = own.filter(|alert| !answer.alerts.contains(alert)).collect();
-        answer.alerts.extend(unlisted);
+        let (_, mut alerts) = self.summary_and_alerts(&record);
+        alerts.retain(|alert| !answer.alerts.iter().any(|read| is_same_alert(read, alert)));
+        answer.alerts.extend(alerts);
         let mut results = results_to_proto(&record);
         results.retain(|result| answer.arms.iter().flat_map(|arm| &arm.facts).any(|read| read.name == result.name));
         Ok(site::Explanation { results, ..answer })
@@ -77,6 +75,11 @@ impl SiteService {
         let snapshot = facts::compact(&self.ops.queries().snapshot(&record, Timestamp::now()));
         Ok(site::HostSnapshot { host: record.host.name, snapshot })
     }
+}
+
+/// The rules see an alert without the classifications that they ignore, and without the rack in its source.
+fn is_same_alert(one: &site::Alert, other: &site::Alert) -> bool {
+    (&one.probe, &one.target, &one.dpu, &one.since) == (&other.probe, &other.target, &other.dpu, &other.since)
 }
 
 /// DPUs that could not apply their configuration, each with its error.
