@@ -60,6 +60,20 @@ tests:
     eval_time: 10m
     exp_samples:
     - {labels: '{alertname="HostsInCircles"}', value: 1}
+- name: a tenant's outage pages if it lasts, unless the host is silenced
+  interval: 1m
+  input_series:
+  - {series: 'site_controller_rented_hosts_critical{instance="lasts"}', values: 0 3x9}
+  - {series: 'site_controller_rented_hosts_critical_suppressed{instance="lasts"}', values: 0 1x9}
+  - {series: 'site_controller_rented_hosts_critical{instance="passes"}', values: 0 1 1 0x7}
+  - {series: 'site_controller_rented_hosts_critical_suppressed{instance="passes"}', values: 0x10}
+  - {series: 'site_controller_rented_hosts_critical{instance="silenced"}', values: 1x10}
+  - {series: 'site_controller_rented_hosts_critical_suppressed{instance="silenced"}', values: 1x10}
+  promql_expr_test:
+  - expr: max by (instance, severity) (max_over_time(ALERTS{alertname="RentedHostsCritical",alertstate="firing"}[10m]))
+    eval_time: 10m
+    exp_samples:
+    - {labels: '{instance="lasts",severity="critical"}', value: 1}
 - name: a finding of the claims outlasts the rollout of a wall
   interval: 1m
   input_series:

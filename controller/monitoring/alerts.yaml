@@ -148,6 +148,14 @@ groups:
       runbook_url: file:///usr/share/doc/site-controller/docs/alerts.md#hostswithheld
       summary: "{{ $value }} free hosts cannot be allocated"
       description: "`sitectl host list --trouble unallocatable --group-by reason` shows the reasons."
+  - alert: RentedHostsCritical
+    expr: site_controller_rented_hosts_critical - site_controller_rented_hosts_critical_suppressed > 0
+    for: 2m
+    labels: {severity: critical}
+    annotations:
+      runbook_url: file:///usr/share/doc/site-controller/docs/alerts.md#rentedhostscritical
+      summary: "{{ $value }} rented hosts have a critical alert, so their tenants may be cut off"
+      description: "`sitectl host list --state Assigned --trouble alerting` lists them, each with its gravest alert."
   - alert: HostsLeak
     expr: site_controller_hosts_with_hardware_fault{class="leak"} > 0
     labels: {severity: critical}

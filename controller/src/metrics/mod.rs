@@ -236,6 +236,10 @@ fn attention(registry: &mut Registry, counters: &ReconcileCounters, stats: &Site
     registry.register("hosts_in_trouble", help, family(troubles.into(), |trouble| OfTrouble { trouble }));
     registry.register("hosts_withheld", "Hosts that are free but cannot be allocated", gauge(count(Trouble::Withheld)));
     registry.register("hosts_in_circles", "Hosts that go round in a circle of states", gauge(hosts.in_circles));
+    let help = "Hosts in use by a tenant that have had a critical alert for a minute";
+    registry.register("rented_hosts_critical", help, gauge(hosts.rented_critical));
+    let help = "Those among them that are stopped, or have an alert with SuppressExternalAlerting";
+    registry.register("rented_hosts_critical_suppressed", help, gauge(hosts.rented_critical_suppressed));
     let help = "Unallocatable hosts that have an alert with SuppressExternalAlerting";
     registry.register("hosts_withheld_suppressed", help, gauge(hosts.unallocatable_suppressed));
     let help = "DPUs that do not report, on hosts that have an alert with SuppressExternalAlerting";

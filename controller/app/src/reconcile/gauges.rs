@@ -76,6 +76,10 @@ pub struct HostGauges {
     pub silent_dpus_suppressed: u64,
     /// These hosts go round in a circle of states.
     pub in_circles: u64,
+    /// These rented hosts should be running, and have a critical alert that lasts.
+    pub rented_critical: u64,
+    /// Nobody is paged about these among them.
+    pub rented_critical_suppressed: u64,
 }
 
 impl HostGauges {
@@ -85,6 +89,10 @@ impl HostGauges {
             let suppressed = u64::from(host.is_suppressed);
             gauges.in_circles += u64::from(host.is_in_circle);
             gauges.silent_dpus_suppressed += suppressed * host.silent_dpus;
+            if host.conditions.has_outage(now) {
+                gauges.rented_critical += 1;
+                gauges.rented_critical_suppressed += suppressed;
+            }
             for trouble in host.conditions.troubles(now).filter(|trouble| *trouble != Trouble::Error) {
                 *gauges.troubles.entry(trouble).or_default() += 1;
                 if trouble == Trouble::AboveLimit {
