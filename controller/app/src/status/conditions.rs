@@ -1,7 +1,8 @@
 //! What the site knows to be in the way of a tenant's instance. Tenants are told this under every pack of rules. Pure.
 
-use fleet::{HostRecord, InstallStage, OutcomeKind, RequestKind};
+use fleet::{FindingId, HostRecord, InstallStage, OutcomeKind, RequestKind};
 use rules::{Purpose, RuleSet};
+use serde_json::Value;
 use types::Timestamp;
 
 use super::{
@@ -35,9 +36,7 @@ impl Condition {
             conditions.push(Self::Fenced);
         }
         conditions.extend(Self::of_running(record, rules, now));
-        let outcome = &record.life.outcome;
-        let is_request_failing = outcome.kind == OutcomeKind::Error && !record.requests.is_empty();
-        if outcome.interlock().is_some() || is_request_failing {
+        if record.life.outcome.interlock().is_some() || waits_for_failing_work(record, rules) {
             conditions.push(Self::Held);
         }
         if has_failed_installation(record) {
@@ -99,6 +98,24 @@ impl Condition {
     pub(crate) fn prevents_readiness(self) -> bool {
         !matches!(self, Self::Held | Self::Degraded)
     }
+}
+
+/// Returns true if the site's last try has failed, and the tenant waits for it. A release has a condition of its own.
+fn waits_for_failing_work(record: &HostRecord, rules: &RuleSet) -> bool {
+    let outcome = &record.life.outcome;
+    let is_kept = record.instance.as_ref().is_some_and(|instance| instance.deletion_requested_at.is_none());
+    let is_under_way = is_kept && !rules.is_for(Purpose::InUse, &record.life.state);
+    // A closed gate is an error too, but the details of the instance already name its cause.
+    let has_action_failed = outcome.kind == OutcomeKind::Error && outcome.gate.is_empty();
+    let has_request_failed = outcome.kind == OutcomeKind::Error && !record.requests.is_empty();
+    has_request_failed || (is_under_way && (has_action_failed || has_reading_failed(record)))
+}
+
+/// Returns true if the host's BMC has not answered the last questions. Its fault also lists BIOS settings that differ.
+fn has_reading_failed(record: &HostRecord) -> bool {
+    let value = |id: FindingId| record.finding(&record.host.id, id).map(|finding| &finding.value);
+    let differences = value(FindingId::BIOS_DIFFERENCES).and_then(Value::as_array);
+    value(FindingId::BMC_FAULT).is_some_and(Value::is_string) && differences.is_none_or(Vec::is_empty)
 }
 
 /// Returns true if only a new request would install the tenant's system.

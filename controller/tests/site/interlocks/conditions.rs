@@ -42,6 +42,21 @@ async fn the_instance_of_a_held_host_stays_ready_and_says_that_requests_may_wait
 }
 
 #[tokio::test]
+async fn a_new_instance_says_that_it_is_held_while_the_bmc_of_its_host_is_dead() {
+    let site = ManagedSite::start(1, "Ready").await;
+    site.create_instance(1, &site.create_vpc().await).await;
+    site.bmc(1).set_faults(|faults| faults.down = true);
+    settle(&site, 1).await;
+    assert!(shown_to_tenant(&site).await.conditions.is_empty(), "it waits only for its DPUs");
+
+    site.acknowledge_all(1).await;
+    settle(&site, 1).await;
+    let server = shown_to_tenant(&site).await;
+    assert_eq!(server.conditions, ["held"], "{:?}", site.record(1).await.life);
+    assert!(server.state == "provisioning" && server.details.contains("cannot act on the host"), "{server:?}");
+}
+
+#[tokio::test]
 async fn an_instance_with_a_fenced_dpu_is_not_ready() {
     let site = rented_site().await;
     site.report(serving(1, 70)).await.unwrap();
