@@ -47,15 +47,8 @@ pub(crate) fn has_faulty_dpu(record: &HostRecord, rules: &RuleSet) -> bool {
     })
 }
 
-/// Returns true if a DPU's agent reports something that prevents anything, also while the DPU settles.
-pub(crate) fn reports_fault(record: &HostRecord, dpu: &Dpu, rules: &RuleSet) -> bool {
-    own_alerts(record, dpu)
-        .iter()
-        .any(|alert| !rules.purposes().is_settling(&alert.id) && !alert.classifications.is_empty())
-}
-
 /// Returns the alerts of a DPU's agent, or those of the report that replaces the agent's.
-fn own_alerts<'a>(record: &'a HostRecord, dpu: &Dpu) -> &'a [HealthAlert] {
+pub(super) fn own_alerts<'a>(record: &'a HostRecord, dpu: &Dpu) -> &'a [HealthAlert] {
     let reports = record.health.get(&dpu.id).map(Vec::as_slice).unwrap_or_default();
     let replacing = reports.iter().find(|applied| applied.mode == ApplyMode::Replace);
     let counted = replacing.or_else(|| reports.iter().find(|applied| applied.report.source == AGENT_SOURCE));

@@ -1,10 +1,10 @@
 //! Says how grave a host's alerts are. Lists, colours, metrics and tenants' views all judge by this. Pure.
 
-use fleet::HostRecord;
+use fleet::{Dpu, HostRecord};
 use rules::{AlertSeen, Prevented, Purpose, RuleSet, Snapshot};
 use types::{HealthAlert, Timestamp};
 
-use super::power::is_stopped;
+use super::{dpu_health::own_alerts, power::is_stopped};
 
 /// The variants are ordered from the least grave to the gravest.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -82,6 +82,12 @@ impl RankedAlerts {
     pub(crate) fn critical(&self) -> impl Iterator<Item = &AlertSeen> {
         self.0.iter().filter(|(gravity, _)| *gravity == Gravity::Critical).map(|(_, seen)| seen)
     }
+}
+
+/// Returns since when a DPU's agent has reported a fault that stops traffic. Such a fault also keeps its instance from
+/// being ready.
+pub(crate) fn critical_since(record: &HostRecord, dpu: &Dpu, rules: &RuleSet) -> Option<Timestamp> {
+    own_alerts(record, dpu).iter().filter(|alert| Gravity::of(alert, rules) == Gravity::Critical).map(began_at).min()
 }
 
 /// Returns since when an alert has held. Some that the rules raise have no time, and count as old.

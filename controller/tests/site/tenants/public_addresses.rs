@@ -5,6 +5,7 @@ use controller::SiteFile;
 use proto::{
     MachineId,
     forge::{self, forge_client::ForgeClient},
+    health::HealthProbeAlert,
 };
 use serde_json::{Value, json};
 use tonic::transport::Channel;
@@ -131,10 +132,18 @@ async fn an_address_goes_to_another_tenant_only_after_its_end_is_confirmed(datab
     assert_eq!(site.attach("web-1").await, "200");
     assert_eq!(site.state().await, "attached");
     assert_eq!(acme.get("servers/web-1").await["public_addresses"], json!([ADDRESS]));
-    let mut cut_off = PublicSite::status(&dpu(FIRST, 0), &site.config(&dpu(FIRST, 0)).await, true);
-    cut_off.dpu_health.as_mut().unwrap().alerts = vec![alert("BgpPeeringTor", "p0_if", &["PreventAllocations"])];
-    site.forge.clone().record_dpu_network_status(cut_off).await.unwrap();
-    assert_eq!(site.state().await, "pending");
+    let critical = ["PreventAllocations", "PreventHostStateChanges"];
+    let long_ago = Some(types::Timestamp::from_micros(1_000_000).into());
+    for (fault, state) in [
+        (alert("BgpPeeringTor", "p0_if", &["PreventAllocations"]), "attached"),
+        (alert("BgpPeeringTor", "p1_if", &critical), "pending"),
+        (HealthProbeAlert { in_alert_since: long_ago, ..alert("HostPort", "pf0", &critical) }, "failed"),
+    ] {
+        let mut status = PublicSite::status(&dpu(FIRST, 0), &site.config(&dpu(FIRST, 0)).await, true);
+        status.dpu_health.as_mut().unwrap().alerts = vec![fault];
+        site.forge.clone().record_dpu_network_status(status).await.unwrap();
+        assert_eq!(site.state().await, state);
+    }
     site.confirm(FIRST).await;
 
     assert_eq!(site.attach("web-2").await, "200");

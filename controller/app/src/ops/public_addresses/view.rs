@@ -1,6 +1,6 @@
 //! Shows a public address. Only what DPUs have confirmed counts as done, and a tenant is told no DPU's name.
 
-use std::{collections::HashMap, net::Ipv4Addr, sync::Arc};
+use std::{collections::HashMap, net::Ipv4Addr, sync::Arc, time::Duration};
 
 use fleet::{
     FormerRoute, Holding, HostRecord, PublicAddress, SiteCache,
@@ -11,13 +11,13 @@ use types::Timestamp;
 
 use crate::{
     ops::{caller::Caller, context::Operations},
-    status::{
-        dpu_health::{reports_fault, silence_limit},
-        power::Power,
-    },
+    status::{dpu_health::silence_limit, gravity::critical_since, power::Power},
 };
 
 const UNCONFIRMED: &str = "the instance's network has not confirmed it yet";
+
+/// A fault that follows a change of the network, or the start of a DPU, ends within this time.
+const PASSING_FAULT: Duration = Duration::from_secs(300);
 
 /// Why an address is not as its tenant has asked.
 enum Trouble {
@@ -102,10 +102,11 @@ impl<'a> Viewer<'a> {
         if Timestamp::now().since(report.observed_at) > silence_limit(&rules) {
             return pending("the instance's network does not report");
         }
-        if reports_fault(record, dpu, &rules) {
-            return pending("the instance's network reports a fault: ask an operator if this lasts");
+        if Timestamp::now().since(critical_since(record, dpu, &rules)?) < PASSING_FAULT {
+            pending("the instance's network reports a fault that stops its traffic")
+        } else {
+            failed("the instance's network reports a fault that stops its traffic, and lasts: ask an operator")
         }
-        None
     }
 
     fn obstacle(&self, record: &HostRecord) -> Option<PublicObstacle> {
