@@ -17,6 +17,7 @@ mod firmware_proofs;
 mod first_wipe;
 mod handed_over;
 mod health_reports;
+mod in_trouble;
 mod installing;
 mod installing_without_dpus;
 mod lasting_counters;

@@ -141,6 +141,19 @@ async fn a_leak_keeps_tenants_off_its_host_and_two_keep_them_off_the_rack() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_rented_host_that_leaks_needs_attention_at_once() {
+    let mut watched = Watched::start().await;
+    watched.site.create_instance(1, &watched.site.create_vpc().await).await;
+    watched.site.put_in_use().await;
+    watched.site.vendor_of(1).set_leak(true);
+    watched.until(["Leak", "", ""]).await;
+    let listed = watched.site.list_hosts().await.remove(0);
+    assert!(listed.headline.starts_with("alert Leak: Coolant leaks: leak_detector ColdPlate"), "{listed:?}");
+    assert_eq!([listed.trouble, listed.gist], ["alerting", "alert Leak"]);
+    assert!(watched.site.explain(1).await.alerts.iter().any(|alert| alert.probe == "Leak"));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_fault_outlasts_a_silent_bmc_and_a_restart_and_readings_write_nothing() {
     let mut watched = Watched::start().await;
     let bmc = watched.site.vendor();

@@ -224,3 +224,17 @@ async fn on_call_a_hosts_page_reads_power_model_and_firmware_from_its_bmc() {
     assert!(page.contains(&format!("<a href=\"{url}\"")) && !page.contains("bmc-password"), "{page}");
     reader.desk.controller.stop().await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_page_of_a_leaking_host_suggests_to_turn_it_off_and_not_to_return_it() {
+    let reader = PageReader::start(1).await;
+    reader.report_all(1).await;
+    reader.desk.succeed("host cordon host-1 --reason drip").await;
+    reader.says("hosts/host-1", "host uncordon host-1").await;
+
+    reader.desk.succeed("health create host-1 --probe Leak --classification Leak --message wet").await;
+    let (_, page) = reader.get("hosts/host-1").await;
+    assert!(page.contains("host power host-1 off") && !page.contains("host uncordon"), "{page}");
+    assert!(page.contains("notice verdict bad"), "{page}");
+    reader.desk.controller.stop().await;
+}

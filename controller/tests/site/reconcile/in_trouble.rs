@@ -1,0 +1,91 @@
+//! A rented host is not fine because it is rented: lists, explanations and metrics show its gravest alert.
+
+use proto::{forge::HealthReportApplyMode::Merge, health::HealthProbeAlert};
+use types::Timestamp;
+
+use crate::{
+    interlocks::rent,
+    support::{Desk, ManagedSite, alert, dpu, host, settings},
+};
+
+const CRITICAL: &[&str] = &["PreventAllocations", "PreventHostStateChanges"];
+
+async fn rented() -> Desk<ManagedSite> {
+    let site = ManagedSite::start(1, "Ready").await;
+    rent(&site, 1).await;
+    Desk::serving(site).await
+}
+
+/// Returns an alert that began long ago.
+fn lasting(probe: &str, message: &str, classifications: &[&str]) -> HealthProbeAlert {
+    let in_alert_since = Some(Timestamp::from_micros(1_000_000).into());
+    HealthProbeAlert { in_alert_since, message: message.into(), ..alert(probe, "", classifications) }
+}
+
+async fn line(desk: &Desk<ManagedSite>) -> String {
+    let table = desk.printed("host list --columns reason").await;
+    table.lines().nth(1).unwrap().trim().to_owned()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_line_of_a_rented_host_begins_with_its_gravest_alert_and_keeps_the_cordon() {
+    let desk = rented().await;
+    let site = &desk.controller;
+    assert_eq!(line(&desk).await, "The tenant owns the host");
+
+    site.put_report(&host(1), "fans", Merge, vec![lasting("FanSpeed", "slow", &[])]).await.unwrap();
+    assert_eq!(line(&desk).await, "alert FanSpeed: slow; The tenant owns the host");
+
+    site.put_report(&dpu(1, 0), "tor", Merge, vec![lasting("BgpPeeringTor", "down", CRITICAL)]).await.unwrap();
+    desk.succeed("host cordon host-1 --reason cables").await;
+    let expected = "alert BgpPeeringTor on host-1-dpu0: down; out of service: cables; The tenant owns the host";
+    assert_eq!(line(&desk).await, expected);
+
+    site.put_report(&host(1), "floor", Merge, vec![lasting("Leak", "wet", &["Leak"])]).await.unwrap();
+    desk.succeed("dpu quarantine host-1").await;
+    assert!(line(&desk).await.starts_with("alert Leak: wet; in quarantine; out of service: cables"));
+    assert_eq!(site.list_hosts().await[0].gravity, "danger");
+
+    let probes = site.explain(1).await.alerts.into_iter().map(|alert| alert.probe);
+    let mut probes = Vec::from_iter(probes);
+    probes.sort();
+    assert_eq!(probes, ["BgpPeeringTor", "FanSpeed", "Leak", "Maintenance", "Quarantine"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_explanation_lists_the_skipped_rules_only_on_request() {
+    let desk = rented().await;
+    let skipped = |text: &str| text.lines().filter(|line| line.split_whitespace().nth(1) == Some("skipped")).count();
+    let whole = desk.printed("host explain host-1 --all-rules").await;
+    let brief = desk.printed("host explain host-1").await;
+    assert!(skipped(&whole) > 10 && skipped(&brief) == 0, "{brief}");
+    assert!(brief.contains("The tenant owns the host") && brief.contains("rules tried"), "{brief}");
+    assert!(brief.contains(&format!("skipped rules: {}, which `--all-rules` lists", skipped(&whole))), "{brief}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn only_a_critical_alert_that_lasts_counts_as_an_outage_and_a_silent_cordon_suppresses_it() {
+    let desk = rented().await;
+    let site = &desk.controller;
+    let counted = async || {
+        let reconciler = site.reconciler(settings());
+        reconciler.evaluate(&host(1)).await.unwrap();
+        let gauges = reconciler.counters().host_gauges();
+        [gauges.rented_critical, gauges.rented_critical_suppressed]
+    };
+    site.put_report(&dpu(1, 0), "tor", Merge, vec![lasting("HostPort", "down", CRITICAL)]).await.unwrap();
+    assert_eq!(counted().await, [0, 0], "the host has only just been started");
+
+    site.write(async |tx| tx.remove_finding(&host(1), rules::Bmc::last_power_request).await.unwrap()).await;
+    for (fault, outages) in [
+        (lasting("BgpPeeringTor", "one uplink is down", &["PreventAllocations"]), 0),
+        (lasting("PostConfigCheckWait", "settling", CRITICAL), 0),
+        (alert("DhcpServer", "just now", CRITICAL), 0),
+        (lasting("HostPort", "down", CRITICAL), 1),
+    ] {
+        site.put_report(&dpu(1, 0), "tor", Merge, vec![fault.clone()]).await.unwrap();
+        assert_eq!(counted().await, [outages, 0], "{fault:?}");
+    }
+    desk.succeed("host cordon host-1 --silence").await;
+    assert_eq!(counted().await, [1, 1]);
+}
