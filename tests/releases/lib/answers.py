@@ -1,7 +1,7 @@
 """What a site answers to operators and DPUs, and what a later answer lacks of it."""
 
 import json
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from typing import Any
 from urllib.parse import urlencode
 
@@ -83,6 +83,8 @@ def without_volatile(question: str, value: Any, key: str = "") -> Any:
         volatile |= {"status"}
     if question.startswith("instance") and not key or key == "instances":
         volatile |= {"state", "host_state", "synced", "network_synced"}
+    if key == "actual" or (question.startswith("instance") and not key):
+        volatile |= {"actual_state", "state", "power"}
     if question in ("server list", "GET /servers"):
         volatile |= {"state", "details", "power"}
     if question in ("ib status", "GET /infiniband"):
@@ -94,6 +96,12 @@ def without_volatile(question: str, value: Any, key: str = "") -> Any:
     if "rollout" in question:
         volatile |= {"good_dpus", "waiting", "worse"}
     return {name: ANY if name in volatile else without_volatile(question, one, name) for name, one in value.items()}
+
+
+def missed(site: Site, expected: dict[str, Any]) -> Iterator[str]:
+    """Asks the frozen questions again. A field can have been found to depend on the time after its release was frozen."""
+    for question, now in ask(site, expected).items():
+        yield from lacks(f"`{question}`", without_volatile(question, expected[question]), now)
 
 
 def lacks(where: str, old: Any, new: Any) -> list[str]:

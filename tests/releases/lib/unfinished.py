@@ -67,8 +67,7 @@ def still_waits(site: Site, when: str) -> Iterator[str]:
 def finish(site: Site, expected: dict[str, Any]) -> Iterator[str]:
     """The work waits through the upgrade of the programs and of the rules, and ends once its causes have gone."""
     site.start_controller()
-    for question, now in answers.ask(site, expected).items():
-        yield from answers.lacks(f"`{question}`", expected[question], now)
+    yield from answers.missed(site, expected)
     yield from still_waits(site, "with the release's rules")
     site.do("rules pull pulled")
     site.do("rules upgrade pulled")
