@@ -5,10 +5,8 @@ use std::{
     time::{Duration, SystemTime},
 };
 
-use async_trait::async_trait;
-
 use crate::{
-    driver::{Driver, PassError, Schedule},
+    driver::{PassError, Schedule, StaticDriver},
     site::Site,
     site_file::SiteFile,
 };
@@ -42,8 +40,7 @@ impl BundleReload {
     }
 }
 
-#[async_trait]
-impl Driver for BundleReload {
+impl StaticDriver for BundleReload {
     fn name(&self) -> &'static str {
         "bundles"
     }

@@ -2,12 +2,11 @@
 
 use std::{sync::Arc, time::Duration};
 
-use async_trait::async_trait;
 use proto::site::ClaimFindings;
 use tracing::warn;
 
 use crate::{
-    driver::{Driver, Needs, PassError, Schedule},
+    driver::{Needs, PassError, Schedule, StaticDriver},
     ops::Operations,
     rollout::RolloutError,
 };
@@ -29,8 +28,7 @@ impl ClaimWatch {
     }
 }
 
-#[async_trait]
-impl Driver for ClaimWatch {
+impl StaticDriver for ClaimWatch {
     fn name(&self) -> &'static str {
         "claims"
     }

@@ -2,10 +2,9 @@
 
 use std::time::Duration;
 
-use async_trait::async_trait;
 use store::{DirtyHosts, Store};
 
-use crate::driver::{Driver, Needs, PassError, Schedule};
+use crate::driver::{Needs, PassError, Schedule, StaticDriver};
 
 /// Copies SQLite's log to the database's file while writers go on.
 pub(crate) struct Checkpoint {
@@ -26,8 +25,7 @@ impl Checkpoint {
     }
 }
 
-#[async_trait]
-impl Driver for Checkpoint {
+impl StaticDriver for Checkpoint {
     fn name(&self) -> &'static str {
         "checkpoint"
     }
@@ -50,8 +48,7 @@ impl Driver for Checkpoint {
 /// Rewrites the login file if it is removed or changed, while its passwords are still in memory.
 pub(crate) struct LoginFile(pub(crate) Store);
 
-#[async_trait]
-impl Driver for LoginFile {
+impl StaticDriver for LoginFile {
     fn name(&self) -> &'static str {
         "logins"
     }
@@ -83,8 +80,7 @@ impl Progress {
     }
 }
 
-#[async_trait]
-impl Driver for Progress {
+impl StaticDriver for Progress {
     fn name(&self) -> &'static str {
         "progress"
     }
@@ -107,8 +103,7 @@ impl Driver for Progress {
 /// memory, and compares a sample of hosts with the database.
 pub(crate) struct Memory(pub(crate) Store, pub(crate) Duration);
 
-#[async_trait]
-impl Driver for Memory {
+impl StaticDriver for Memory {
     fn name(&self) -> &'static str {
         "memory"
     }
@@ -128,8 +123,7 @@ impl Driver for Memory {
 /// Gives instances their new versions, where a change of networks has touched too many to do it at once.
 pub(crate) struct Renewals(pub(crate) Store, pub(crate) DirtyHosts);
 
-#[async_trait]
-impl Driver for Renewals {
+impl StaticDriver for Renewals {
     fn name(&self) -> &'static str {
         "renewals"
     }

@@ -2,17 +2,14 @@
 
 use std::time::Duration;
 
-use async_trait::async_trait;
-
 use crate::{
-    driver::{Driver, Needs, PassError, Schedule},
+    driver::{Needs, PassError, Schedule, StaticDriver},
     ops::Operations,
 };
 
 pub(crate) struct Deletions(pub(crate) Operations);
 
-#[async_trait]
-impl Driver for Deletions {
+impl StaticDriver for Deletions {
     fn name(&self) -> &'static str {
         "deletions"
     }

@@ -29,6 +29,52 @@ pub trait Driver: Send + 'static {
     fn held_back(&mut self) {}
 }
 
+/// A [`Driver`] whose methods are plain `async` functions. Implement this one, and the type is a `Driver` too.
+///
+/// The methods of `Driver` have the lifetime bounds of `#[async_trait]`. Under such bounds, rustc does not remember that a
+/// type is `Send`, and would prove that again for the whole site in each driver, which takes seconds.
+pub trait StaticDriver: Send + 'static {
+    /// See [`Driver::name`].
+    fn name(&self) -> &'static str;
+
+    /// See [`Driver::schedule`].
+    fn schedule(&self) -> Schedule;
+
+    /// See [`Driver::pass`].
+    fn pass(&mut self) -> impl Future<Output = Result<(), PassError>> + Send;
+
+    /// See [`Driver::woken`].
+    fn woken(&mut self) -> impl Future<Output = ()> + Send {
+        std::future::pending()
+    }
+
+    /// See [`Driver::held_back`].
+    fn held_back(&mut self) {}
+}
+
+#[async_trait]
+impl<D: StaticDriver> Driver for D {
+    fn name(&self) -> &'static str {
+        StaticDriver::name(self)
+    }
+
+    fn schedule(&self) -> Schedule {
+        StaticDriver::schedule(self)
+    }
+
+    async fn pass(&mut self) -> Result<(), PassError> {
+        StaticDriver::pass(self).await
+    }
+
+    async fn woken(&mut self) {
+        StaticDriver::woken(self).await;
+    }
+
+    fn held_back(&mut self) {
+        StaticDriver::held_back(self);
+    }
+}
+
 /// Why a pass has failed. The text is logged and shown to viewers, so it has no secret.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]

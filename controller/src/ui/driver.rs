@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use app::{
-    drivers::{Driver, PassError, Schedule},
+    drivers::{PassError, Schedule, StaticDriver},
     ops::Operations,
 };
 
@@ -20,8 +20,7 @@ impl CountsDriver {
     }
 }
 
-#[tonic::async_trait]
-impl Driver for CountsDriver {
+impl StaticDriver for CountsDriver {
     fn name(&self) -> &'static str {
         "ui_counts"
     }

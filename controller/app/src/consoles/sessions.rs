@@ -6,7 +6,6 @@ use std::{
     time::{Duration, Instant},
 };
 
-use async_trait::async_trait;
 use bmc::BmcClient;
 use fleet::{HostRecord, config::ConsoleSettings};
 use proto::{MachineId, site};
@@ -19,7 +18,7 @@ use super::{
     viewer::{Seat, Tickets, Viewer},
 };
 use crate::{
-    driver::{Driver, Needs, PassError, Schedule},
+    driver::{Needs, PassError, Schedule, StaticDriver},
     ops::{Caller, DetailedError, OpError, Permission, Reason, invalid_field},
     site::Site,
 };
@@ -236,8 +235,7 @@ impl Consoles {
     }
 }
 
-#[async_trait]
-impl Driver for Consoles {
+impl StaticDriver for Consoles {
     fn name(&self) -> &'static str {
         "consoles"
     }

@@ -12,7 +12,7 @@ pub use of_site::{SiteDrivers, of_site};
 pub use runner::Runner;
 
 pub use crate::{
-    driver::{Driver, Needs, PassError, Schedule},
+    driver::{Driver, Needs, PassError, Schedule, StaticDriver},
     infiniband::Infiniband,
     rule_packs::CanaryWatch,
     site_file::firmware_reload::read_catalogue,

@@ -2,10 +2,8 @@
 
 use std::time::Duration;
 
-use async_trait::async_trait;
-
 use super::Explorer;
-use crate::driver::{Driver, Needs, PassError, Schedule};
+use crate::driver::{Needs, PassError, Schedule, StaticDriver};
 
 /// The interval doubles from the first to the last while nothing is new, because each pass reads the waiting BMCs again.
 const FIRST_INTERVAL: Duration = Duration::from_secs(5);
@@ -26,8 +24,7 @@ impl DiscoveryDriver {
     }
 }
 
-#[async_trait]
-impl Driver for DiscoveryDriver {
+impl StaticDriver for DiscoveryDriver {
     fn name(&self) -> &'static str {
         "discovery"
     }

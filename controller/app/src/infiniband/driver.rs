@@ -32,7 +32,6 @@ use std::{
     time::{Duration, Instant},
 };
 
-use async_trait::async_trait;
 use fleet::{
     HostRecord, IbPartition, SiteCache,
     infiniband::{Cabling, HostPorts, Membership, Standing},
@@ -60,7 +59,7 @@ use super::{
 };
 use crate::{
     change::ChangeContext,
-    driver::{Driver, Needs, PassError, Schedule},
+    driver::{Needs, PassError, Schedule, StaticDriver},
     facts,
     interlocks::{Custody, Unreadable},
     rule_packs::RulePacks,
@@ -105,8 +104,7 @@ pub struct Infiniband {
     last_pass: Option<LastPass>,
 }
 
-#[async_trait]
-impl Driver for Infiniband {
+impl StaticDriver for Infiniband {
     fn name(&self) -> &'static str {
         "infiniband"
     }

@@ -2,13 +2,10 @@
 
 use std::time::Duration;
 
-use async_trait::async_trait;
-
 use super::manager::DhcpManager;
-use crate::driver::{Driver, Needs, PassError, Schedule};
+use crate::driver::{Needs, PassError, Schedule, StaticDriver};
 
-#[async_trait]
-impl Driver for DhcpManager {
+impl StaticDriver for DhcpManager {
     fn name(&self) -> &'static str {
         "management_dhcp"
     }

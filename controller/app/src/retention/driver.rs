@@ -2,7 +2,6 @@
 
 use std::time::{Duration, Instant};
 
-use async_trait::async_trait;
 use store::{Retained, Retention, Store, StoreError};
 use tracing::{info, warn};
 use types::{Timestamp, steady_now};
@@ -12,7 +11,7 @@ use super::{
     export::export,
     watch::{Growth, GrowthWatch},
 };
-use crate::driver::{Driver, Needs, PassError, Schedule};
+use crate::driver::{Needs, PassError, Schedule, StaticDriver};
 
 const INTERVAL: Duration = Duration::from_secs(3_600);
 /// The pause between two batches leaves the database to others.
@@ -91,8 +90,7 @@ impl RetentionDriver {
     }
 }
 
-#[async_trait]
-impl Driver for RetentionDriver {
+impl StaticDriver for RetentionDriver {
     fn name(&self) -> &'static str {
         "retention"
     }

@@ -2,14 +2,11 @@
 
 use std::time::Duration;
 
-use async_trait::async_trait;
-
 use super::rollouts::Rollouts;
-use crate::driver::{Driver, Needs, PassError, Schedule};
+use crate::driver::{Needs, PassError, Schedule, StaticDriver};
 
 /// Watches the DPUs that a rollout has reached, and takes it on or back.
-#[async_trait]
-impl Driver for Rollouts {
+impl StaticDriver for Rollouts {
     fn name(&self) -> &'static str {
         "rollout"
     }

@@ -5,11 +5,10 @@ use std::{
     time::{Duration, Instant},
 };
 
-use async_trait::async_trait;
 use types::steady_now;
 
 use super::handle::RulePacks;
-use crate::driver::{Driver, Needs, PassError, Schedule};
+use crate::driver::{Needs, PassError, Schedule, StaticDriver};
 
 /// A longer time without a look was an outage, or this process was paused.
 const MAX_GAP: Duration = Duration::from_secs(10);
@@ -28,8 +27,7 @@ impl CanaryWatch {
     }
 }
 
-#[async_trait]
-impl Driver for CanaryWatch {
+impl StaticDriver for CanaryWatch {
     fn name(&self) -> &'static str {
         "canary"
     }

@@ -2,16 +2,13 @@
 
 use std::{sync::Arc, time::Duration};
 
-use async_trait::async_trait;
-
 use super::decision_log::DecisionLog;
-use crate::driver::{Driver, Needs, PassError, Schedule};
+use crate::driver::{Needs, PassError, Schedule, StaticDriver};
 
 /// Writes the decisions that were recorded for replays.
 pub(crate) struct DecisionWriter(pub(crate) Arc<DecisionLog>);
 
-#[async_trait]
-impl Driver for DecisionWriter {
+impl StaticDriver for DecisionWriter {
     fn name(&self) -> &'static str {
         "decisions"
     }

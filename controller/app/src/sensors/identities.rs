@@ -2,7 +2,6 @@
 
 use std::{sync::Arc, time::Duration};
 
-use async_trait::async_trait;
 use bmc::BmcClient;
 use fleet::SiteCache;
 use futures_util::future::try_join_all;
@@ -13,7 +12,7 @@ use types::Timestamp;
 use super::admission::admit;
 use crate::{
     bmc_identity,
-    driver::{Driver, Needs, PassError, Schedule},
+    driver::{Needs, PassError, Schedule, StaticDriver},
     site::Site,
 };
 
@@ -55,8 +54,7 @@ impl IdentityWatch {
     }
 }
 
-#[async_trait]
-impl Driver for IdentityWatch {
+impl StaticDriver for IdentityWatch {
     fn name(&self) -> &'static str {
         "bmc_identity"
     }

@@ -7,7 +7,6 @@ use std::{
     time::{Duration, Instant},
 };
 
-use async_trait::async_trait;
 use bmc::sensors::{Fault, FaultClass, Pace, Reading, Sensors};
 use fleet::{
     ActionStatus, FindingId, HostRecord, SensorSettings, SiteCache,
@@ -27,7 +26,7 @@ use super::{
     turns::{Outlook, Turns},
 };
 use crate::{
-    driver::{Driver, Needs, PassError, Schedule},
+    driver::{Needs, PassError, Schedule, StaticDriver},
     facts,
     findings::BootReading,
     site::Site,
@@ -381,8 +380,7 @@ pub(super) fn pace(store: &Store, host: &MachineId, limit: Duration) -> Pace {
     })
 }
 
-#[async_trait]
-impl Driver for SensorWatch {
+impl StaticDriver for SensorWatch {
     fn name(&self) -> &'static str {
         "sensors"
     }

@@ -5,12 +5,11 @@ use std::{
     time::{Duration, SystemTime},
 };
 
-use async_trait::async_trait;
 use fleet::Firmware;
 
 use super::document::SiteFileError;
 use crate::{
-    driver::{Driver, PassError, Schedule},
+    driver::{PassError, Schedule, StaticDriver},
     firmware::{Catalogue, FirmwareUpdates},
 };
 
@@ -39,8 +38,7 @@ impl FirmwareReload {
     }
 }
 
-#[async_trait]
-impl Driver for FirmwareReload {
+impl StaticDriver for FirmwareReload {
     fn name(&self) -> &'static str {
         "firmware"
     }

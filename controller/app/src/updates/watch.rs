@@ -6,7 +6,6 @@ use std::{
     time::{Duration, Instant},
 };
 
-use async_trait::async_trait;
 use bmc::BmcClient;
 use fleet::{
     FindingId, HostRecord, SiteCache,
@@ -27,7 +26,7 @@ use super::{
 };
 use crate::{
     change::ChangeContext,
-    driver::{Driver, Needs, PassError, Schedule},
+    driver::{Needs, PassError, Schedule, StaticDriver},
     facts,
     firmware::{
         Catalogue, FirmwareUpdates,
@@ -332,8 +331,7 @@ fn is_due(record: &HostRecord, rules: &RuleSet, standing: &Standing, digest: &st
         && !rules.is_for(Purpose::Decommissioning, state)
 }
 
-#[async_trait]
-impl Driver for UpdateWatch {
+impl StaticDriver for UpdateWatch {
     fn name(&self) -> &'static str {
         "updates"
     }

@@ -3,8 +3,7 @@
 use std::{sync::Arc, time::Duration};
 
 use anyhow::{Context as _, Result, ensure};
-use app::drivers::{Driver, PassError, Schedule};
-use async_trait::async_trait;
+use app::drivers::{PassError, Schedule, StaticDriver};
 use fleet::config::Oidc;
 use reqwest::{Certificate, Client, redirect::Policy};
 use serde_json::Value;
@@ -67,8 +66,7 @@ impl KeyReader {
     }
 }
 
-#[async_trait]
-impl Driver for KeyReader {
+impl StaticDriver for KeyReader {
     fn name(&self) -> &'static str {
         "oidc"
     }

@@ -2,8 +2,7 @@
 
 use std::time::Duration;
 
-use app::drivers::{Driver, PassError, Schedule};
-use async_trait::async_trait;
+use app::drivers::{PassError, Schedule, StaticDriver};
 use store::Store;
 use tonic_health::server::HealthReporter;
 
@@ -23,8 +22,7 @@ impl DatabaseHealth {
     }
 }
 
-#[async_trait]
-impl Driver for DatabaseHealth {
+impl StaticDriver for DatabaseHealth {
     fn name(&self) -> &'static str {
         "database"
     }

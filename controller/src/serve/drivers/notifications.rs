@@ -2,8 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use app::drivers::{Driver, Needs, PassError, Schedule};
-use async_trait::async_trait;
+use app::drivers::{Needs, PassError, Schedule, StaticDriver};
 
 use crate::api::forge::Notifier;
 
@@ -33,8 +32,7 @@ impl Drop for Notifications {
     }
 }
 
-#[async_trait]
-impl Driver for Notifications {
+impl StaticDriver for Notifications {
     fn name(&self) -> &'static str {
         "notifications"
     }

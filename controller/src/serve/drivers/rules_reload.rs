@@ -4,9 +4,8 @@ use std::{io, sync::Arc, time::Duration};
 
 use app::{
     RulePacks,
-    drivers::{Driver, PassError, Schedule},
+    drivers::{PassError, Schedule, StaticDriver},
 };
-use async_trait::async_trait;
 use tokio::{
     signal::unix::{Signal, SignalKind, signal},
     time::{Instant, timeout},
@@ -31,8 +30,7 @@ impl RulesReload {
     }
 }
 
-#[async_trait]
-impl Driver for RulesReload {
+impl StaticDriver for RulesReload {
     fn name(&self) -> &'static str {
         "rules"
     }

@@ -2,8 +2,7 @@
 
 use std::{io, os::fd::AsFd as _};
 
-use app::drivers::{Driver, PassError, Schedule};
-use async_trait::async_trait;
+use app::drivers::{Driver, PassError, Schedule, StaticDriver};
 use futures_util::{FutureExt as _, future::BoxFuture};
 use tokio::net::TcpListener;
 
@@ -22,8 +21,7 @@ struct Server {
     serve: Box<dyn Fn(TcpListener) -> BoxFuture<'static, io::Result<()>> + Send>,
 }
 
-#[async_trait]
-impl Driver for Server {
+impl StaticDriver for Server {
     fn name(&self) -> &'static str {
         self.name
     }

@@ -5,8 +5,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use app::drivers::{Driver, PassError, Schedule};
-use async_trait::async_trait;
+use app::drivers::{PassError, Schedule, StaticDriver};
 use types::Timestamp;
 
 use crate::listen::{Modified, TlsFault, TlsFiles};
@@ -46,8 +45,7 @@ impl TlsReload {
     }
 }
 
-#[async_trait]
-impl Driver for TlsReload {
+impl StaticDriver for TlsReload {
     fn name(&self) -> &'static str {
         self.name
     }
