@@ -125,7 +125,10 @@ class Signatures:
                 yield from self.of_impl(block, path)
 
     def of_impl(self, block: Item, path: str) -> Iterator[tuple[str, str]]:
-        if block.inner["is_synthetic"] or block.inner["blanket_impl"]:
+        if block.inner["is_synthetic"]:
+            return
+        if block.inner["blanket_impl"]:
+            yield from self.of_blanket_impl(block)
             return
         members = block.members()
         if trait := block.inner["trait"]:
@@ -137,6 +140,13 @@ class Signatures:
             members = [member for member in members if member.kind == "assoc_type"]
         for member in members:
             yield from self.of_item(member, f"{path}::{member.name}")
+
+    def of_blanket_impl(self, block: Item) -> Iterator[tuple[str, str]]:
+        """To a caller, a trait of the workspace is the same whether a type has it by itself or through a blanket."""
+        trait = block.inner["trait"]
+        definition = block.crate.definitions.get(trait["id"])
+        if definition in self.api.defined and definition in self.names:
+            yield f"impl {self.text(block.crate, trait)} for {self.text(block.crate, block.inner['for'])}", ""
 
     def names_private_item(self, crate: Crate, value: Any) -> bool:
         if isinstance(value, dict):
