@@ -4,6 +4,7 @@ use fleet::declared::Declaration;
 
 use super::{
     custody::LOST_HAND_OVER,
+    other_instance::OTHER_INSTANCE,
     pass::OperatorPass,
     retirement::Retirement,
     tenancy::{RETURN, Tenancy},
@@ -17,6 +18,7 @@ pub(crate) const DECLARED_FINDINGS: &[Declaration] = &[
     Declaration::of(&RETURN),
     Declaration::of(&LOST_HAND_OVER),
     Declaration::of(&FENCED_QUARANTINE),
+    Declaration::of(&OTHER_INSTANCE),
     Declaration::of(&OperatorPass::FINDING),
     Declaration::of(&Retirement::FINDING),
     Declaration::of(&bmc_identity::IDENTITY),

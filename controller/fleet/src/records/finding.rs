@@ -138,6 +138,8 @@ impl FindingId {
     pub const LOST_HAND_OVER: Self = Self("interlock.lost_hand_over");
     /// The host's quarantine is meant for its fenced DPUs, too.
     pub const FENCED_QUARANTINE: Self = Self("interlock.fenced_quarantine");
+    /// The host's DPUs have served another instance than the one that a restored database has on it.
+    pub const OTHER_INSTANCE: Self = Self("interlock.other_instance");
     /// Whether a DPU's operating system is running, as its BMC reports it.
     pub const OS_RUNNING: Self = Self("observed.os_running");
 

@@ -273,6 +273,27 @@ async fn a_former_tenant_does_not_get_the_system_of_the_next() {
     site.release(&former).await.unwrap();
     quarantine(&site).await;
     accept(&site).await.unwrap();
+
+    end_quarantine(&site).await.unwrap();
+    let config = site.config(&dpu(1, 0)).await.unwrap();
+    assert!(config.use_admin_network && config.tenant_interfaces.is_empty(), "{config:?}");
+    assert!(site.record(1).await.is_quarantined(), "the later tenant's system still runs");
+    super::reach(&site, 1, CLEANING, settings).await;
+    assert!(!site.bmc(1).resets().is_empty() && site.record(1).await.instance.is_none());
+}
+
+#[tokio::test]
+async fn a_quarantine_does_not_hide_that_a_dpu_has_served_a_later_instance() {
+    let site = ManagedSite::start(1, "Ready").await;
+    let former = super::rent(&site, 1).await.remove(0);
+    site.report(serving(1, 9)).await.unwrap();
+    quarantine(&site).await;
+    site.acknowledge_all(1).await;
+    assert!(accept(&site).await.unwrap_err().message().contains("which has ended"));
+
+    site.release(&former).await.unwrap();
+    accept(&site).await.unwrap();
+    assert!(site.config(&dpu(1, 0)).await.unwrap().use_admin_network);
 }
 
 #[tokio::test]

@@ -5,7 +5,9 @@ use proto::MachineId;
 use types::Timestamp;
 
 use crate::{
-    interlocks::{FENCED_QUARANTINE, lost_hand_over, tenant_system, unknown_tenant_risk},
+    interlocks::{
+        FENCED_QUARANTINE, OTHER_INSTANCE, lost_hand_over, runs_other_instance, tenant_system, unknown_tenant_risk,
+    },
     ops::{
         caller::{Caller, Permission},
         context::{Change, Operations},
@@ -94,6 +96,9 @@ async fn begin_quarantine(
     if for_fenced && lost_hand_over::is_shown_by_dpus(record) {
         tx.put_finding(&host.id, &lost_hand_over::finding(record, now)).await?;
         use_admin_network = false;
+    }
+    if runs_other_instance(record) {
+        tx.put_finding(&host.id, &OTHER_INSTANCE.finding(&true, now)).await?;
     }
     tx.set_host_network(&host.id, host.desired_network_version, use_admin_network, Some(quarantine), now).await?;
     if for_fenced {

@@ -6,7 +6,7 @@ use types::Timestamp;
 
 use super::{fencing::unfence, holdings::differs_only_by_rollouts};
 use crate::{
-    interlocks::{is_quarantine_for_fenced, lost_hand_over},
+    interlocks::{is_quarantine_for_fenced, lost_hand_over, runs_other_instance},
     network::{OPERATOR, dpu_name, give_dpu_addresses, rivals_of_vpc},
     ops::{
         caller::{Caller, Permission},
@@ -33,7 +33,11 @@ impl Operations {
         let record = tx.host_record(&dpu.host).await?;
         check_no_other_system(&record, &dpu)?;
         check_no_rival(&mut tx, &record).await?;
-        if record.host.use_admin_network {
+        if runs_other_instance(&record) {
+            let host = &record.host;
+            tx.set_host_network(&host.id, host.desired_network_version, true, host.quarantine.as_ref(), now).await?;
+            tx.note_tenant_system(&host.id, now).await?;
+        } else if record.host.use_admin_network {
             let may_have_unknown_data = self.may_have_unknown_data(&record, &dpu, &held);
             // A DPU on the admin network names no instance, even if its quarantine keeps a tenant's system off that network.
             let is_cut_off = tx.with_holdings(|table| {
@@ -118,14 +122,14 @@ fn has_reported_what_it_runs(record: &HostRecord, dpu: &Dpu, held: &HeldVersions
 
 /// Refuses to put the system of a lost instance on the network of the instance that the backup has on its host.
 fn check_no_other_system(record: &HostRecord, dpu: &Dpu) -> Result<(), OpError> {
-    let Some(served) = record.observations.get(&dpu.id).and_then(|seen| seen.instance) else { return Ok(()) };
-    let Some(own) = &record.instance else { return Ok(()) };
-    let is_shut = own.deletion_requested_at.is_some() && is_quarantine_for_fenced(record);
-    if served == own.id || record.host.use_admin_network || is_shut {
+    let Some(own) = record.instance.as_ref().filter(|_| runs_other_instance(record)) else { return Ok(()) };
+    if own.deletion_requested_at.is_some() && is_quarantine_for_fenced(record) {
         return Ok(());
     }
+    let served = record.observations.get(&dpu.id).and_then(|seen| seen.instance).filter(|served| *served != own.id);
+    let other = served.map_or("a later instance".to_owned(), |served| format!("instance {served}"));
     Err(OpError::FailedPrecondition(format!(
-        "DPU {} serves instance {served}, and would put its system on the network of instance {}, which has ended: \
+        "DPU {} serves {other}, and would put its system on the network of instance {}, which has ended: \
          release that and quarantine the host first",
         dpu.name, own.id
     )))

@@ -11,7 +11,7 @@ use super::holdings::differs_only_by_rollouts;
 use crate::{
     facts::awaits_call_home,
     infiniband::cuts_by_resume,
-    interlocks::{has_reported_since, lost_hand_over},
+    interlocks::{has_reported_since, lost_hand_over, runs_other_instance},
     ops::context::Operations,
 };
 
@@ -199,7 +199,8 @@ impl Operations {
             Some(served) => format!("gives instance {served} the configuration that the backup has"),
             None => format!("gives {host} the configuration that the backup has"),
         };
-        if record.host.use_admin_network && self.may_have_unknown_data(record, dpu, held) {
+        let has_unknown_data = record.host.use_admin_network && self.may_have_unknown_data(record, dpu, held);
+        if has_unknown_data || runs_other_instance(record) {
             effect += &format!(", and has {host} ERASED");
         }
         format!("`dpu accept {}` {effect}", dpu.name)

@@ -1,0 +1,32 @@
+//! Knows whether a host runs the system of a later tenant than the one that a restored database has on it.
+//!
+//! **Invariant.** That system never gets the network of the database's instance, not even once a quarantine has ended.
+//!
+//! **The failure that this prevents.** A release keeps a host on its tenant's network until the host has restarted. If
+//! the restart fails, or the host boots its disk, the later tenant would be in the former one's VPC.
+//!
+//! **Steps.**
+//!
+//! 1. The DPUs' reports show the other instance. A quarantine replaces what they run, so it stores that first.
+//! 2. `sitectl dpu accept` demands that the database's instance is released.
+//! 3. It moves the host to the admin network, where the controller's own quarantine holds until the host's restart.
+
+use fleet::{
+    FindingId, HostRecord, TypedFinding,
+    declared::{End, Repair, Stored, Times},
+};
+
+/// The host's DPUs have served another instance than the database's.
+pub(crate) const OTHER_INSTANCE: TypedFinding<bool> =
+    TypedFinding::declare(Stored::plain(FindingId::OTHER_INSTANCE), Repair::SetFlag, Times::None, End::Instance);
+
+/// True if the database has the host on the network of an instance, while another instance's system may run on it.
+pub(crate) fn runs_other_instance(record: &HostRecord) -> bool {
+    let Some(own) = &record.instance else { return false };
+    let mut fenced = record.dpus.iter().filter(|dpu| record.numbers_of(&dpu.id).held.is_some());
+    let is_reported = fenced.any(|dpu| {
+        let served = record.observations.get(&dpu.id).and_then(|seen| seen.instance);
+        served.is_some_and(|served| served != own.id)
+    });
+    !record.host.use_admin_network && (is_reported || OTHER_INSTANCE.is_set(record))
+}
