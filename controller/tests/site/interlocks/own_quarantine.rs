@@ -31,6 +31,11 @@ async fn last_audit_event(site: &ManagedSite) -> String {
     format!("{}: {}", last.host, last.what)
 }
 
+async fn effects_of_accepting(site: &ManagedSite) -> String {
+    let record = site.record(1).await;
+    site.app.operations().accept_effects(&site.store.cached().await.unwrap(), &record, &record.dpus[0]).join("\n")
+}
+
 /// Returns the site after the migration to the derived quarantine has run on its present rows.
 async fn migrated_again(site: ManagedSite) -> ManagedSite {
     site.store.close().await;
@@ -84,6 +89,7 @@ async fn a_quarantine_that_a_restore_has_lost_outlasts_the_acceptance_of_its_dpu
             ..healthy(&dpu(1, 0))
         };
         site.report(on_admin_network).await.unwrap();
+        assert_eq!(effects_of_accepting(&site).await.contains("OPENS for host-1"), is_quarantined);
         accept(&site).await.unwrap();
         assert_eq!(told(&site, 1).await.1.is_some(), is_quarantined);
         assert!(site.record(1).await.is_cleaning_due());
@@ -161,9 +167,8 @@ async fn an_acceptance_announces_no_quarantine_that_it_ends() {
     let site = restored_and_forced(site).await;
     let holdings = Some(DpuHoldings { filters: Some(DpuFilters::default()), ..Default::default() });
     site.report(DpuNetworkStatus { instance_id: Some(instance), holdings, ..serving(1, 7) }).await.unwrap();
-    let record = site.record(1).await;
-    let effects = site.app.operations().accept_effects(&site.store.cached().await.unwrap(), &record, &record.dpus[0]);
-    assert!(!effects.is_empty() && effects.iter().all(|effect| !effect.contains("quarantine")), "{effects:?}");
+    let effects = effects_of_accepting(&site).await;
+    assert!(!effects.is_empty() && !effects.contains("quarantine"), "{effects}");
 
     let operator = Caller::new(Role::Operator, Some(::store::Author { name: "ada".into(), ..Default::default() }));
     site.app.operations().accept_dpu(&operator, "host-1-dpu0").await.unwrap();

@@ -1,7 +1,7 @@
 //! Finds out where each DPU stands towards a restored database, and what an operator's decisions would open and cut.
 
 use fleet::{
-    Dpu, HeldVersions, HostRecord, SiteCache,
+    Dpu, Enforced, HeldVersions, HostRecord, SiteCache,
     network::{boot_rules, changes_by_accepting, unconverged},
 };
 use proto::{MachineId, site::UnconfirmedDpu};
@@ -166,6 +166,10 @@ impl Operations {
         let served = record.observations.get(&dpu.id).and_then(|seen| seen.instance);
         let Some(instance) = record.instance.as_ref().filter(|instance| Some(instance.id) == served) else {
             let tenant = self.reported_tenant(&dpu.id).unwrap_or_else(|| "an unknown tenant".to_owned());
+            if today.as_ref().is_some_and(Enforced::is_quarantined) && !record.is_quarantined() {
+                let what = "the backup lacks its quarantine, which ends with the host's restart at the latest";
+                survey.openings.push(format!("{command} OPENS for {}: {what}", record.host.name));
+            }
             for address in today.into_iter().flat_map(|today| today.public_addresses) {
                 survey.cuts.push(format!("{command} cuts for {tenant}: the public address {address}"));
             }
