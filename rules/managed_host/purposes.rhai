@@ -45,7 +45,7 @@ purpose("unclean_port", "IbCleanupPending");
 purpose("fenced_dpu", "NeverGivenVersion");
 purpose("unproven_firmware", "FirmwareUnproven");
 purpose("settling", "PostConfigCheckWait");
-purpose("danger", ["Leak", "RackLeak", "BmcLeakDetection", "BmsLeakDetectRack", "BmsLeakDetectRackTray", "NvueLeakage"]);
+purpose("danger", ["Leak", "BmcLeakDetection", "BmsLeakDetectRackTray", "NvueLeakage"]);
 purpose("routine", ["Quarantine", "FirmwareOutdated", "FirmwareUnproven", "FirmwareUnread", "StaleAgentVersion"]);
 
 // Classifications. Agents and monitors report these names, so add your own beside them.

@@ -26,6 +26,7 @@ pub(crate) fn text(answer: &Explanation, now: SystemTime) -> String {
     let canary = if answer.canary { " (canary)" } else { "" };
     let mut parts = vec![fields(&[
         ("host", format!("{}  {}", answer.host, answer.machine_id)),
+        ("trouble", answer.headline.clone()),
         ("state", answer.state.clone()),
         ("since", since),
         ("verdict", verdict(answer)),

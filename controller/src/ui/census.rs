@@ -88,6 +88,9 @@ pub(super) struct TroubledHost {
     pub(super) alerts: Vec<String>,
     /// The message of its first alert that has one.
     pub(super) alert_message: String,
+    /// Its group is listed before the others of the same urgency.
+    #[serde(skip)]
+    pub(super) is_in_emergency: bool,
     pub(super) instance: Option<AffectedInstance>,
 }
 
@@ -162,8 +165,9 @@ impl Census {
         let reports = record.health.values().flatten().chain(&record.rack_health);
         let mut messages = reports.flat_map(|applied| &applied.report.alerts).map(|alert| alert.message.as_str());
         let alert_message = clipped(messages.find(|message| !message.is_empty()).unwrap_or_default(), 200);
+        let is_in_emergency = is_in_emergency(&host);
         let reason = match (trouble, &record.life.failure) {
-            _ if is_in_emergency(&host) => host.headline,
+            _ if is_in_emergency => host.headline,
             (Trouble::NeedsOperator, Some(failure)) => format!("{}; {}", failure.cause, host.reason),
             (Trouble::Withheld, _) => host.withheld,
             (Trouble::Quarantined, _) => record.quarantine().and_then(|it| it.reason).unwrap_or_default(),
@@ -181,6 +185,7 @@ impl Census {
             troubles,
             alerts: host.alerts.iter().take(MAX_PROBES).map(|probe| clipped(probe, 64)).collect(),
             alert_message,
+            is_in_emergency,
             instance,
         });
     }

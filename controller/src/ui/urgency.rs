@@ -1,6 +1,6 @@
 //! Whether a host that needs attention keeps a tenant waiting, or is only out of service as planned. Pure.
 
-use app::Trouble;
+use app::{Trouble, trouble::is_in_danger};
 use fleet::HostRecord;
 use maud::Markup;
 use proto::site::HostSummary;
@@ -65,7 +65,8 @@ impl Urgency {
     }
 }
 
-/// Whether an operator has suppressed a host's alerting, or announced work is all that is wrong with it.
+/// Whether an operator has suppressed a host's alerting, or announced work is all that is wrong with it. A leak is never
+/// planned.
 pub(super) fn is_planned(host: &HostSummary, record: &HostRecord, rules: &RuleSet) -> bool {
     let reports = record.health.values().flatten().chain(&record.rack_health).map(|applied| &applied.report);
     let mut alerts = reports.filter(|report| report.source != IMAGE_SOURCE).flat_map(|report| &report.alerts);
@@ -75,7 +76,7 @@ pub(super) fn is_planned(host: &HostSummary, record: &HostRecord, rules: &RuleSe
     let is_only_work = !host.alerts.is_empty()
         && host.alerts.iter().all(|probe| rules.purposes().includes(Purpose::PlannedWork, probe))
         && Trouble::all_of(host).all(|trouble| matches!(trouble, Trouble::Withheld | Trouble::Alerting));
-    is_only_work || alerts.any(suppresses)
+    !is_in_danger(host) && (is_only_work || alerts.any(suppresses))
 }
 
 pub(super) fn planned_badge() -> Markup {

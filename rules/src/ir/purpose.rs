@@ -143,8 +143,7 @@ purposes! {
     /// A DPU has this alert for a while after a change, which is no fault. The default always counts, as agents report it.
     Settling, "settling", Probe, ["PostConfigCheckWait"];
     /// The alert endangers machines or people, so lists show it before anything else about a host.
-    Danger, "danger", Probe,
-        ["Leak", "RackLeak", "BmcLeakDetection", "BmsLeakDetectRack", "BmsLeakDetectRackTray", "NvueLeakage"];
+    Danger, "danger", Probe, ["Leak", "BmcLeakDetection", "BmsLeakDetectRackTray", "NvueLeakage"];
     /// The alert is no fault, but says what is due or has been ordered. It makes no rented host need attention.
     Routine, "routine", Probe,
         ["Quarantine", "FirmwareOutdated", "FirmwareUnproven", "FirmwareUnread", "StaleAgentVersion"];

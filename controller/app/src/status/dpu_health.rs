@@ -48,7 +48,7 @@ pub(crate) fn has_faulty_dpu(record: &HostRecord, rules: &RuleSet) -> bool {
 }
 
 /// Returns the alerts of a DPU's agent, or those of the report that replaces the agent's.
-pub(super) fn own_alerts<'a>(record: &'a HostRecord, dpu: &Dpu) -> &'a [HealthAlert] {
+fn own_alerts<'a>(record: &'a HostRecord, dpu: &Dpu) -> &'a [HealthAlert] {
     let reports = record.health.get(&dpu.id).map(Vec::as_slice).unwrap_or_default();
     let replacing = reports.iter().find(|applied| applied.mode == ApplyMode::Replace);
     let counted = replacing.or_else(|| reports.iter().find(|applied| applied.report.source == AGENT_SOURCE));

@@ -1,10 +1,10 @@
 //! Says how grave a host's alerts are. Lists, colours, metrics and tenants' views all judge by this. Pure.
 
-use fleet::{Dpu, HostRecord};
+use fleet::HostRecord;
 use rules::{AlertSeen, Prevented, Purpose, RuleSet, Snapshot};
 use types::{HealthAlert, Timestamp};
 
-use super::{dpu_health::own_alerts, power::is_stopped};
+use super::power::is_stopped;
 
 /// The variants are ordered from the least grave to the gravest.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -22,15 +22,14 @@ pub(crate) enum Gravity {
 }
 
 impl Gravity {
-    pub(crate) fn of(alert: &HealthAlert, rules: &RuleSet) -> Self {
+    pub(crate) fn of(probe: &str, classifications: &[String], rules: &RuleSet) -> Self {
         let purposes = rules.purposes();
-        let is_for = |purpose| purposes.includes(purpose, &alert.id);
-        let prevents = |what| {
-            rules.classifications_preventing(what).any(|class| alert.classifications.iter().any(|has| has == class))
-        };
+        let is_for = |purpose| purposes.includes(purpose, probe);
+        let prevents =
+            |what| rules.classifications_preventing(what).any(|class| classifications.iter().any(|has| has == class));
         if is_for(Purpose::Danger) {
             Self::Danger
-        } else if purposes.is_settling(&alert.id) || is_for(Purpose::Routine) || is_for(Purpose::PlannedWork) {
+        } else if purposes.is_settling(probe) || is_for(Purpose::Routine) || is_for(Purpose::PlannedWork) {
             Self::Routine
         } else if prevents(Prevented::Readiness) {
             Self::Critical
@@ -62,7 +61,7 @@ impl RankedAlerts {
         let gravity = |alert: &HealthAlert| {
             // The DPUs of a stopped host have no power.
             let is_expected = rules.purposes().includes(Purpose::Silence, &alert.id) && is_stopped(record, rules);
-            if is_expected { Gravity::Routine } else { Gravity::of(alert, rules) }
+            if is_expected { Gravity::Routine } else { Gravity::of(&alert.id, &alert.classifications, rules) }
         };
         let judged = rules.judged_alerts(snapshot).into_iter();
         let mut ranked = Vec::from_iter(judged.map(|seen| (gravity(&seen.alert), seen)));
@@ -79,15 +78,10 @@ impl RankedAlerts {
         self.0.iter().take_while(move |(gravity, _)| *gravity >= least).map(|(_, seen)| seen)
     }
 
-    pub(crate) fn critical(&self) -> impl Iterator<Item = &AlertSeen> {
-        self.0.iter().filter(|(gravity, _)| *gravity == Gravity::Critical).map(|(_, seen)| seen)
+    /// Returns when each critical alert began.
+    pub(crate) fn critical_since(&self) -> impl Iterator<Item = Timestamp> {
+        self.0.iter().filter(|(gravity, _)| *gravity == Gravity::Critical).map(|(_, seen)| began_at(&seen.alert))
     }
-}
-
-/// Returns since when a DPU's agent has reported a fault that stops traffic. Such a fault also keeps its instance from
-/// being ready.
-pub(crate) fn critical_since(record: &HostRecord, dpu: &Dpu, rules: &RuleSet) -> Option<Timestamp> {
-    own_alerts(record, dpu).iter().filter(|alert| Gravity::of(alert, rules) == Gravity::Critical).map(began_at).min()
 }
 
 /// Returns since when an alert has held. Some that the rules raise have no time, and count as old.

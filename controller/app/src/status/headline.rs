@@ -19,6 +19,7 @@ pub(super) fn headline(host: &HostSummary, record: &HostRecord, rules: &RuleSet,
         let is_at_rest = rules.is_for(Purpose::InUse, &record.life.state) && host.outcome != "error";
         let is_named = !seen.alert.message.is_empty() && own.contains(&seen.alert.message);
         match gravity {
+            Gravity::Danger if is_named => parts.reverse(),
             _ if is_named => {}
             Gravity::Danger => parts.insert(0, describe(seen)),
             _ if is_at_rest => parts.insert(parts.len() - 1, describe(seen)),

@@ -4,7 +4,7 @@
 use std::{cmp::Reverse, collections::BTreeSet, time::Duration};
 
 use fleet::{HostRecord, OutcomeKind};
-use proto::site::HostSummary;
+use proto::site::{Alert, HostSummary};
 use rules::{Purpose, RuleSet, Snapshot, StateKind};
 use serde::Serialize;
 use types::Timestamp;
@@ -98,6 +98,11 @@ pub fn is_in_emergency(host: &HostSummary) -> bool {
 #[must_use]
 pub fn is_in_danger(host: &HostSummary) -> bool {
     host.gravity == Gravity::Danger.name()
+}
+
+/// Sorts the alerts of a host, the gravest first.
+pub fn sort_by_gravity(alerts: &mut [Alert], rules: &RuleSet) {
+    alerts.sort_by_key(|alert| Reverse(Gravity::of(&alert.probe, &alert.classifications, rules)));
 }
 
 /// What is known of a host that can make it need attention: the one definition of each [`Trouble`].
@@ -215,16 +220,19 @@ fn assessed_by(
     now: Timestamp,
 ) -> HostSummary {
     let lasting = notable_alerts(record, alerts).filter(|(_, since)| now.since(*since) >= LASTING);
-    let probes = BTreeSet::from_iter(lasting.map(|(probe, _)| probe));
+    let mut probes = Vec::from_iter(BTreeSet::from_iter(lasting.map(|(probe, _)| probe)));
     let conditions = Conditions::with(record, rules, alerts, host.above_sla, !host.withheld.is_empty());
     let trouble = conditions.troubles(now).next();
     let gist_of = |reason: &str| gist(reason, |word| record.names().any(|name| name == word));
     // What tells groups apart comes first, as narrow tables cut the rest.
+    let gravest = alerts.gravest().map(|(gravity, seen)| (gravity, seen.alert.id.as_str()));
+    probes.sort_by_key(|probe| gravest.is_none_or(|(_, gravest)| gravest != *probe));
     let gist = match (trouble, &record.life.failure) {
+        _ if let Some((Gravity::Danger, probe)) = gravest => format!("alert {probe}"),
         (Some(Trouble::NeedsOperator), Some(failure)) => gist_of(&failure.cause),
         (Some(Trouble::Withheld), _) => format!("{withheld_by}: cannot be allocated"),
         (Some(Trouble::Quarantined), _) => "in quarantine".to_owned(),
-        (Some(Trouble::Alerting), _) => format!("alert {}", Vec::from_iter(probes).join(", ")),
+        (Some(Trouble::Alerting), _) => format!("alert {}", probes.join(", ")),
         _ => gist_of(&host.reason),
     };
     HostSummary {
@@ -263,7 +271,7 @@ fn outage_from(record: &HostRecord, rules: &RuleSet, alerts: &RankedAlerts) -> O
         Some(switched_at) if began < switched_at => switched_at.after(silence_limit(rules)),
         _ => began.after(LASTING),
     };
-    alerts.critical().map(|seen| counts_from(began_at(&seen.alert))).min()
+    alerts.critical_since().map(counts_from).min()
 }
 
 /// A reason without its details, and without what is only true of one host: its names, and the addresses of its BMCs.

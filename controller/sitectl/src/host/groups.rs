@@ -2,7 +2,7 @@
 
 use std::{cmp::Reverse, collections::BTreeMap, time::SystemTime};
 
-use app::trouble::AttentionGroup;
+use app::trouble::{AttentionGroup, is_in_emergency};
 use proto::site::HostSummary;
 use serde::Serialize;
 
@@ -73,7 +73,7 @@ pub(crate) fn attention_groups(hosts: &[HostSummary]) -> Vec<Group> {
         members.entry(group).or_default().push(host);
     }
     let mut members = Vec::from_iter(members);
-    members.sort_by_key(|(group, hosts)| group.rank(hosts.len()));
+    members.sort_by_key(|(group, hosts)| (!hosts.iter().any(|host| is_in_emergency(host)), group.rank(hosts.len())));
     members.into_iter().map(|(group, hosts)| summarize(group.reason, &hosts)).collect()
 }
 

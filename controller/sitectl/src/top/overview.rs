@@ -75,7 +75,7 @@ pub(super) fn overview(
         let title = match groups.len() - shown {
             _ if groups.is_empty() => format!("{title}: none"),
             0 => title.to_owned(),
-            more => format!("{title} ({more} more lines in `sitectl host list --group-by`)"),
+            more => format!("{title} ({more} more lines in `sitectl host list --group-by reason`)"),
         };
         lines.extend([(Tone::Plain, String::new()), (Tone::Plain, title)]);
         if shown > 0 {

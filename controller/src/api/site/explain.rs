@@ -62,7 +62,10 @@ impl SiteService {
             "disk".clone_into(&mut boots.target);
         }
         answer.reason = reason_with_macs(&record, rules.purposes(), &answer.reason);
-        let (_, mut alerts) = self.summary_and_alerts(&record);
+        let (summary, mut alerts) = self.summary_and_alerts(&record);
+        if !summary.gravity.is_empty() {
+            answer.headline = summary.headline;
+        }
         alerts.retain(|alert| !answer.alerts.iter().any(|read| is_same_alert(read, alert)));
         answer.alerts.extend(alerts);
         let mut results = results_to_proto(&record);

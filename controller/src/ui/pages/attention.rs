@@ -92,7 +92,9 @@ pub(super) async fn load(sources: &PageSources, filters: Filters) -> Result<Atte
         .map(|(key, hosts)| (key, hosts.iter().filter(is_wanted).collect::<Vec<_>>()))
         .filter(|(_, hosts)| !hosts.is_empty())
         .collect();
-    found.sort_by_key(|((urgency, group), hosts)| (*urgency, group.rank(hosts.len())));
+    found.sort_by_key(|((urgency, group), hosts)| {
+        (*urgency, !hosts.iter().any(|host| host.is_in_emergency), group.rank(hosts.len()))
+    });
     let mut hosts_by_urgency = BTreeMap::<Urgency, u64>::new();
     for ((urgency, _), hosts) in &found {
         *hosts_by_urgency.entry(*urgency).or_default() += hosts.len() as u64;

@@ -46,10 +46,12 @@ async fn the_line_of_a_rented_host_begins_with_its_gravest_alert_and_keeps_the_c
     assert!(line(&desk).await.starts_with("alert Leak: wet; in quarantine; out of service: cables"));
     assert_eq!(site.list_hosts().await[0].gravity, "danger");
 
-    let probes = site.explain(1).await.alerts.into_iter().map(|alert| alert.probe);
-    let mut probes = Vec::from_iter(probes);
-    probes.sort();
-    assert_eq!(probes, ["BgpPeeringTor", "FanSpeed", "Leak", "Maintenance", "Quarantine"]);
+    assert_eq!(site.list_hosts().await[0].gist, "alert Leak");
+
+    let explained = site.explain(1).await;
+    let probes = Vec::from_iter(explained.alerts.iter().map(|alert| alert.probe.as_str()));
+    assert_eq!(probes, ["Leak", "BgpPeeringTor", "FanSpeed", "Maintenance", "Quarantine"]);
+    assert!(explained.headline.starts_with("alert Leak"));
 }
 
 #[tokio::test(flavor = "multi_thread")]

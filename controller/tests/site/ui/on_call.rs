@@ -229,7 +229,7 @@ async fn on_call_a_hosts_page_reads_power_model_and_firmware_from_its_bmc() {
 async fn the_page_of_a_leaking_host_suggests_to_turn_it_off_and_not_to_return_it() {
     let reader = PageReader::start(1).await;
     reader.report_all(1).await;
-    reader.desk.succeed("host cordon host-1 --reason drip").await;
+    reader.desk.succeed("host cordon host-1 --silence --reason drip").await;
     reader.says("hosts/host-1", "host uncordon host-1").await;
 
     reader.desk.succeed("health create host-1 --probe Leak --classification Leak --message wet").await;

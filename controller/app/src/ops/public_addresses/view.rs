@@ -11,7 +11,7 @@ use types::Timestamp;
 
 use crate::{
     ops::{caller::Caller, context::Operations},
-    status::{dpu_health::silence_limit, gravity::critical_since, power::Power},
+    status::{dpu_health::silence_limit, gravity::RankedAlerts, power::Power},
 };
 
 const UNCONFIRMED: &str = "the instance's network has not confirmed it yet";
@@ -102,10 +102,13 @@ impl<'a> Viewer<'a> {
         if Timestamp::now().since(report.observed_at) > silence_limit(&rules) {
             return pending("the instance's network does not report");
         }
-        if Timestamp::now().since(critical_since(record, dpu, &rules)?) < PASSING_FAULT {
-            pending("the instance's network reports a fault that stops its traffic")
+        // The same alerts keep the instance from being ready.
+        let alerts = RankedAlerts::of(record, &rules, &self.ops.queries.snapshot(record, Timestamp::now()));
+        let began = alerts.critical_since().min()?;
+        if Timestamp::now().since(began) < PASSING_FAULT {
+            pending("the instance's host is not healthy, which may stop its traffic")
         } else {
-            failed("the instance's network reports a fault that stops its traffic, and lasts: ask an operator")
+            failed("the instance's host has not been healthy for some time: ask an operator")
         }
     }
 

@@ -1,9 +1,14 @@
 //! The commands that an operator may want for a host.
 
-use app::{Trouble, facts::AGENT_SOURCE, trouble::is_in_danger};
+use app::{
+    Trouble,
+    facts::AGENT_SOURCE,
+    trouble::{is_in_danger, is_in_emergency},
+};
 use fleet::{AppliedReport, HELD_SOURCE, HostRecord};
 use maud::{Markup, html};
 use proto::site::{HostDetail, HostSummary};
+use rules::PowerRequest;
 
 use super::panel::{Condition, Panel};
 use crate::ui::command::Command;
@@ -22,6 +27,9 @@ pub(super) fn suggestions(record: &HostRecord, host: &HostSummary, detail: &Host
         return in_danger(record);
     }
     let mut all = Vec::new();
+    if is_in_emergency(host) {
+        all.push(Command::new("dpu list").option("host", name).html("See what its DPUs report"));
+    }
     if record.life.failure.is_some() {
         all.push(of_host("host retry").html("Retry what failed"));
     }
@@ -50,7 +58,9 @@ fn in_danger(record: &HostRecord) -> Vec<Markup> {
         Some(_) => of_host("host power").words("off --force").html("Turn it off, which interrupts its tenant"),
         None => of_host("host power").words("off").html("Turn it off"),
     };
-    let mut all = vec![power_off];
+    let last_command = record.finding(&record.host.id, rules::Bmc::last_power_request);
+    let is_turned_off = last_command.is_some_and(|command| command.value == PowerRequest::Off.as_str());
+    let mut all = if is_turned_off { Vec::new() } else { vec![power_off] };
     let reports = record.health.get(&record.host.id).map(Vec::as_slice).unwrap_or_default();
     if !removable_sources(reports).any(|source| source == CORDON_SOURCE) {
         all.push(of_host("host cordon").html("Take it out of service"));
