@@ -317,11 +317,12 @@ pub(crate) fn list(views: &[View]) -> Listing {
             view.actual_state.clone(),
             addresses.join(" "),
             view.id.clone(),
+            view.state_details.clone(),
         ]
     };
     let names = views.iter().map(|view| if view.name.is_empty() { &view.id } else { &view.name });
     Listing::new(
-        ["INSTANCE", "HOST", "TENANT", "STATE", "ADDRESSES", "ID"],
+        ["INSTANCE", "HOST", "TENANT", "STATE", "ADDRESSES", "ID", "DETAILS"],
         views.iter().map(row).collect(),
         "no instances",
     )

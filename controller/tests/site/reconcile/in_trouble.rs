@@ -91,3 +91,12 @@ async fn only_a_critical_alert_that_lasts_counts_as_an_outage_and_a_silent_cordo
     desk.succeed("host cordon host-1 --silence").await;
     assert_eq!(counted().await, [1, 1]);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_list_of_instances_shows_a_fault_beside_planned_maintenance() {
+    let desk = rented().await;
+    desk.controller.put_report(&dpu(1, 0), "tor", Merge, vec![lasting("BgpStats", "down", CRITICAL)]).await.unwrap();
+    desk.succeed("host cordon host-1").await;
+    let listed = desk.printed("instance list").await;
+    assert!(listed.contains("plan maintenance") && listed.contains("the host is not healthy"), "{listed}");
+}

@@ -18,7 +18,7 @@ use super::{
 use crate::{
     ops::infiniband::{interface_status, link_trouble},
     rule_packs::RuleQueries,
-    status::conditions::Condition,
+    status::{conditions::Condition, power::is_stopped},
 };
 
 /// An instance as tenants see it. Only what the DPUs have confirmed counts as applied, and nothing while it
@@ -177,6 +177,12 @@ fn tenant_state(record: &HostRecord, queries: &RuleQueries, pending: Option<&str
         if is_its_cause && let Some(of_installation) = installation_details(record) {
             detail = of_installation;
         }
+    }
+    // The rules' detail must not hide why an instance that they call ready is not. A stopped one needs no further cause.
+    if let (TenantState::Ready, Some(pending)) = (state, pending)
+        && !is_stopped(record, &queries.rules().of(record))
+    {
+        add_detail(&mut detail, pending);
     }
     let state = match state {
         TenantState::Ready | TenantState::Repairing if pending.is_some() => forge::TenantState::Configuring,
