@@ -67,6 +67,7 @@ impl SiteService {
             answer.headline = summary.headline;
         }
         alerts.retain(|alert| !answer.alerts.iter().any(|read| is_same_alert(read, alert)));
+        app::trouble::sort_by_gravity(&mut alerts, &rules);
         answer.alerts.extend(alerts);
         let mut results = results_to_proto(&record);
         results.retain(|result| answer.arms.iter().flat_map(|arm| &arm.facts).any(|read| read.name == result.name));

@@ -109,7 +109,6 @@ impl SiteService {
         let snapshot = self.ops.queries().snapshot(record, Timestamp::now());
         let mut alerts = summary::alerts(record);
         alerts.extend(rules.raised_alerts(&snapshot).into_iter().map(seen_alert));
-        app::trouble::sort_by_gravity(&mut alerts, &rules);
         let blocker = unallocatable(&rules, record, &snapshot);
         let host = site::HostSummary {
             above_sla: facts::is_overdue(&snapshot, &rules),

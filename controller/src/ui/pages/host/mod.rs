@@ -118,6 +118,7 @@ pub(super) async fn load(sources: &PageSources, name: &str) -> Result<HostPage, 
     let cycles = std::mem::take(&mut history.get_mut().cycles);
     let (summary, now) = (detail.summary.take().unwrap_or_default(), Timestamp::now());
     let actions = std::mem::take(&mut detail.actions);
+    app::trouble::sort_by_gravity(&mut detail.alerts, &rules);
     detail.alerts.truncate(MAX_ALERTS);
     let trouble = Trouble::of(&summary);
     let silent_before = now.before(silence_limit(&rules));

@@ -33,10 +33,7 @@ impl Problems<'_> {
         if host.quarantined {
             items.push(self.quarantine());
         }
-        // An alert without a classification blocks nothing.
-        let mut alerts = Vec::from_iter(&self.detail.alerts);
-        alerts.sort_by_key(|one| one.classifications.is_empty());
-        items.extend(alerts.into_iter().map(|one| alert(one, now)));
+        items.extend(self.detail.alerts.iter().map(|one| alert(one, now)));
         if !self.bmc_fault.is_empty() {
             items.push(html! { strong { "Its BMC cannot be read:" } " " (self.bmc_fault) });
         }
