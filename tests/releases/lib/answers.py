@@ -99,7 +99,7 @@ def without_volatile(question: str, value: Any, key: str = "") -> Any:
 
 
 def missed(site: Site, expected: dict[str, Any]) -> Iterator[str]:
-    """Asks the frozen questions again. A field can have been found to depend on the time after its release was frozen."""
+    """Asks the frozen questions again. A field may have proved volatile only after the freeze."""
     for question, now in ask(site, expected).items():
         yield from lacks(f"`{question}`", without_volatile(question, expected[question]), now)
 
