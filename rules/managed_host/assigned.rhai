@@ -91,26 +91,25 @@ state("Assigned/WaitingForRebootToReady")
 // unless a request of the tenant is held up.
 state("Assigned/Ready")
     .sla(|h| if request_is_late(h) { timeout("tenant_request_wait") } else { timeout("failure_retry_time") })
-    .steps("off_with_leak").when(|h| h.instance.deletion_requested && !approved_operation(h, "power_on"))
     // The DPUs of a host that is off cannot acknowledge an update, so it waits for the host's start.
     .go("Assigned/Ready")
-        .when(|h| h.instance.network_update_pending && h.instance.deletion_requested && is_turned_off(h))
+        .when(|h| h.instance.network_update_pending && h.instance.deletion_requested && lacks_power(h))
         .does("redfish.power_on")
     .go("Assigned/NetworkConfigUpdate/WaitingForNetworkSegmentToBeReady")
-        .when(|h| h.instance.network_update_pending && !is_turned_off(h))
+        .when(|h| h.instance.network_update_pending && !lacks_power(h))
     .go("Assigned/HostPlatformConfiguration/FactoryResetBmc").when(|h| h.instance.deletion_requested)
-    .steps("tenant_power")
     .go("Assigned/Ready").when(|h| h.instance.reboot_requested)
         .does("redfish.force_restart")
         .does("instance.clear_reboot_request")
     // The tenant's system still runs, so the host stays locked. The next state checks its settings.
     .go("Assigned/WaitingForRebootToReady")
         .when(|h| h.site.boot_service && h.instance.custom_ipxe_requested && !reprovisioning_approved(h))
+    // An update waits for the host's start, while a reinstallation starts it.
+    .wait("The host is off").when(|h| lacks_power(h) && !h.instance.custom_ipxe_requested && host_is_off(h))
     .site_steps("before_tenant_update").unless(|h| h.instance.custom_ipxe_requested)
     .steps("update_slot").unless(|h| h.instance.custom_ipxe_requested)
     .go("Assigned/HostPlatformConfiguration/UnlockHost/DisableLockdown")
         .when(|h| h.instance.custom_ipxe_requested || reprovisioning_approved(h))
-    .wait("The host is off").when(|h| is_turned_off(h) && h.bmc.power == "off" && h.bmc.power_is_fresh)
     // Somebody has turned it on by hand.
     .go("Assigned/NetworkConfigUpdate/WaitingForNetworkSegmentToBeReady")
         .when(|h| h.instance.network_update_pending && h.bmc.power == "on" && h.state.elapsed >= minutes(2))
@@ -228,14 +227,23 @@ fn is_turned_off(h) {
     h.bmc.last_power_request == "off"
 }
 
+fn lacks_power(h) {
+    is_turned_off(h) || h.host.went_off
+}
+
+// The tenant's system has shut the host down, or its power has failed.
+fn is_off_unasked(h) {
+    h.host.went_off && (h.state.path == "Assigned/Ready" || h.state.path.within("Assigned/NetworkConfigUpdate"))
+}
+
 // Nobody has turned it on by hand since.
 fn is_still_off(h) {
-    is_turned_off(h) && h.bmc.power.or("off") != "on"
+    lacks_power(h) && h.bmc.power.or("off") != "on"
 }
 
 // A host that somebody has turned off stays off.
 fn installer_is_silent(h) {
-    !is_turned_off(h)
+    !lacks_power(h)
         && h.instance.installer_age.or(0) >= timeout("installer_silence")
         && h.bmc.power_request_age.or(0) >= timeout("installer_silence")
 }

@@ -16,6 +16,30 @@ purpose("release_start", ["Assigned/HostPlatformConfiguration/FactoryResetBmc", 
 purpose("host_update", "HostReprovision/*");
 purpose("dpu_update", "DPUReprovision/*");
 purpose("failed_update", ["HostReprovision/FailedFirmwareUpgrade", "DPUReprovision/InstallDpuOs/InstallationError"]);
+purpose("flashing", [
+    "HostReprovision/WaitingForRackFirmwareUpgrade",
+    "HostReprovision/WaitingForManualUpgrade",
+    "HostReprovision/WaitingForScoutUpgrade",
+    "HostReprovision/WaitingForScript",
+    "HostReprovision/WaitingForUpload",
+    "HostReprovision/WaitingForFirmwareUpgrade",
+    "HostReprovision/ResetForNewFirmware",
+    "HostReprovision/NewFirmwareReportedWait",
+    "DPUInit/InstallDpuOs/InstallingBFB",
+    "DPUInit/InstallDpuOs/WaitForInstallComplete",
+    "DPUInit/DpfStates/WaitingForReady",
+    "DPUInit/Init",
+    "DPUInit/WaitingForPlatformConfiguration",
+    "DPUReprovision/InstallDpuOs/InstallingBFB",
+    "DPUReprovision/InstallDpuOs/WaitForInstallComplete",
+    "DPUReprovision/DpfStates/WaitingForReady",
+    "DPUReprovision/WaitingForNetworkInstall",
+    "DPUReprovision/BmcFirmwareUpgrade",
+    "DPUReprovision/FirmwareUpgrade",
+    "DPUReprovision/VerifyFirmareVersions",
+    "Decommissioning/DeconfiguringDpus/InstallingBfb",
+    "Decommissioning/DeconfiguringDpus/WaitForInstallComplete"
+]);
 
 // Other work on a host.
 purpose("machine_validation", "Validation/*");
@@ -28,6 +52,11 @@ purpose("bmc_rotation", "RotatingBmc/*");
 purpose("decommissioning", "Decommissioning/*");
 purpose("oob_dhcp_wait", "Decommissioning/WaitingForOobDhcpAcknowledgement");
 purpose("bmc_dhcp_wait", "Decommissioning/WaitingForBmcDhcpAcknowledgement");
+purpose("without_bmc", [
+    "Decommissioning/WaitingForBmcDhcpAcknowledgement",
+    "Decommissioning/DeletingManagedCredentials",
+    "Decommissioning/Decommissioned"
+]);
 purpose("deletion", "ForceDeletion/*");
 
 // The phases of a host's cycle that follow from none of the above.

@@ -133,7 +133,7 @@ fn switches_that_a_site_does_not_set_are_named() {
     assert!(names.contains(&"dpf") && names.contains(&"infiniband") && names.contains(&"attestation"), "{names:?}");
     assert_eq!(left, names.iter().copied().filter(|name| !["dpf", "infiniband"].contains(name)).collect::<Vec<_>>());
     let monitors = unset(&site).into_iter().find(|switch| switch.name == "hardware_health").unwrap();
-    assert!(monitors.at.starts_with("ready.rhai:"), "{monitors}");
+    assert!(monitors.at.starts_with("host_init.rhai:"), "{monitors}");
     let one = unset(&site).remove(0).to_string();
     assert!(one.contains(".rhai:") && one.contains("does not set `") && one.ends_with("` in [site]"), "{one}");
 }

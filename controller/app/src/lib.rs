@@ -35,6 +35,7 @@
 //! firmware                the catalogue of versions, and their files
 //! network                 allocates addresses and numbers, changes VPCs and security groups
 //! findings                typed findings that several layers read
+//! power                   who wants a host off, what was read of its power, and what follows
 //! input                   checks tenants' keys, checksums, certificates and user data
 //! driver                  what a driver is; each lives with its topic
 //! change                  the transaction in which operations, the inventory and rule packs commit
@@ -68,6 +69,7 @@ pub mod management_dhcp;
 pub mod network;
 pub mod ops;
 mod periodic_work;
+pub mod power;
 pub mod reconcile;
 mod released;
 pub mod retention;

@@ -22,7 +22,8 @@ fn alternatives(class: Class, wanted: ResetType) -> &'static [&'static [&'static
         ResetType::GracefulRestart => &[&["GracefulRestart"], &["ForceRestart"], &["PowerCycle"], &["ForceOff", "On"]],
         ResetType::On => &[&["On"], &["ForceOn"]],
         ResetType::ForceOff => &[&["ForceOff"], &["GracefulShutdown"]],
-        ResetType::GracefulShutdown => &[&["GracefulShutdown"], &["ForceOff"]],
+        // A short press of the button asks a running system to shut down. Only the caller may decide to cut the power.
+        ResetType::GracefulShutdown => &[&["GracefulShutdown"], &["PushPowerButton"]],
         // Callers check that the machine is off before they power it on.
         ResetType::PowerCycle => &[&["PowerCycle"]],
     }
@@ -42,6 +43,8 @@ mod tests {
             (ResetType::ForceRestart, "ForceOff Nmi", None),
             (ResetType::On, "ForceOn ForceOff", Some("ForceOn")),
             (ResetType::ForceOff, "On GracefulShutdown", Some("GracefulShutdown")),
+            (ResetType::GracefulShutdown, "On ForceOff PushPowerButton", Some("PushPowerButton")),
+            (ResetType::GracefulShutdown, "On ForceOff", None),
             (ResetType::PowerCycle, "On ForceOff ForceRestart", None),
         ] {
             let list: Vec<&str> = allowed.split(' ').collect();

@@ -393,10 +393,12 @@ pub(crate) fn show(host: &HostDetail) -> String {
         "" => blocked,
         reason => format!("{blocked}: {reason}"),
     };
+    let power = power::in_words(&summary, now);
     let mut parts = vec![fields(&[
         ("host", format!("{}  {}", summary.name, summary.machine_id)),
         ("state", format!("{}  {}", summary.state, host.state_version)),
         ("since", explain::since(&summary.state_since, summary.sla_seconds, summary.above_sla, now)),
+        ("power", power),
         ("outcome", summary.outcome),
         ("reason", summary.reason),
         ("unallocatable", summary.withheld),

@@ -83,11 +83,13 @@ pub(crate) enum InstanceCommand {
         #[command(flatten)]
         consent: Consent,
     },
-    /// Cuts the power of an instance, without shutting its system down; it keeps its host and disks
-    #[command(after_help = "Example:\n  sitectl instance stop web --wait")]
+    /// Cuts the power of an instance, without a shutdown unless it is `--graceful`; it keeps its host and disks
+    #[command(after_help = "Example:\n  sitectl instance stop web --graceful --wait")]
     Stop {
         #[command(flatten)]
         instance: OneOrAll,
+        #[command(flatten)]
+        graceful: crate::graceful::Graceful,
         #[command(flatten)]
         wait: Wait,
         #[command(flatten)]
@@ -218,9 +220,9 @@ pub(crate) async fn run(
             let instance = update.send(&mut controller).await?;
             format.answer(&view(&mut controller, instance).await?, View::text)
         }
-        InstanceCommand::Stop { instance, wait, consent } => {
+        InstanceCommand::Stop { instance, graceful, wait, consent } => {
             let batch = instance.batch(&mut controller).await?;
-            answer_with(&batch.stop(&mut controller, consent, wait).await?, format)
+            answer_with(&batch.stop(&mut controller, graceful, consent, wait).await?, format)
         }
         InstanceCommand::Start { instance, wait } => {
             let batch = instance.batch(&mut controller).await?;

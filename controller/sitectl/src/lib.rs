@@ -25,6 +25,7 @@ mod extension_service;
 mod failure;
 mod filter;
 mod firmware;
+mod graceful;
 mod headline;
 mod health;
 mod help;

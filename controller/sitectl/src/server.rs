@@ -59,10 +59,12 @@ pub(crate) enum ServerCommand {
         #[command(flatten)]
         of: OfTenant,
     },
-    /// Cuts the power of servers, without shutting their systems down; they keep their hosts and disks
+    /// Cuts the power of servers, without a shutdown unless it is `--graceful`; they keep their hosts and disks
     Stop {
         #[command(flatten)]
         named: Named,
+        #[command(flatten)]
+        graceful: crate::graceful::Graceful,
         #[command(flatten)]
         consent: Consent,
     },
@@ -134,8 +136,8 @@ pub(crate) async fn run(command: ServerCommand, mut controller: Controller, form
             let server = controller.site.update_server(request).await.map_err(failure)?.into_inner();
             return format.answer(&server, |server| details::list(HEADING, std::slice::from_ref(server)).table());
         }
-        ServerCommand::Stop { named, consent } => {
-            named.find(controller).await?.stop(controller, consent, named.wait).await?
+        ServerCommand::Stop { named, graceful, consent } => {
+            named.find(controller).await?.stop(controller, graceful, consent, named.wait).await?
         }
         ServerCommand::Start(named) => named.find(controller).await?.start(controller, named.wait).await?,
         ServerCommand::Restart { named, once, consent } => {

@@ -23,6 +23,9 @@ pub(super) struct Power {
     /// This is false if the reading is old, or if a power command or a failed read has followed it.
     #[serde(rename = "power_is_current")]
     is_current: bool,
+    /// The sensors have repeated the reading ever since, so its time says nothing about its age.
+    #[serde(skip)]
+    is_repeated: bool,
 }
 
 /// Something that tells a host's power, or that puts an earlier reading in doubt.
@@ -34,19 +37,20 @@ struct Evidence<'a> {
 }
 
 impl Power {
-    /// Combines what the rules have stored with what the pages have `read` from the BMC.
+    /// Takes the reading that the sensors keep current, or else combines the stored one with what the pages have `read`.
     pub(super) fn of(record: &HostRecord, read: Option<&BmcOverview>, now: Timestamp) -> Self {
-        let mut evidence = Vec::new();
-        if let Some(command) = record.finding(&record.host.id, rules::Bmc::last_power_request) {
-            evidence.push(Evidence { at: command.at, state: "" });
+        let commanded_at = record.finding(&record.host.id, rules::Bmc::last_power_request).map(|command| command.at);
+        let stored = record.finding(&record.host.id, rules::Bmc::power);
+        let stored = stored.map(|stored| Evidence { at: stored.at, state: stored.value.as_str().unwrap_or_default() });
+        let watched = stored.filter(|stored| {
+            app::power::is_watched(record) && Some(stored.at) > commanded_at && !stored.state.is_empty()
+        });
+        if let Some(watched) = watched {
+            return Self { is_current: true, is_repeated: true, ..Self::from_evidence(&[watched], now) };
         }
-        if let Some(stored) = record.finding(&record.host.id, rules::Bmc::power) {
-            evidence.push(Evidence { at: stored.at, state: stored.value.as_str().unwrap_or_default() });
-        }
-        if let Some(read) = read {
-            evidence.push(Evidence { at: read.at, state: &read.power });
-        }
-        Self::from_evidence(&evidence, now)
+        let command = commanded_at.map(|at| Evidence { at, state: "" });
+        let read = read.map(|read| Evidence { at: read.at, state: &read.power });
+        Self::from_evidence(&Vec::from_iter([command, stored, read].into_iter().flatten()), now)
     }
 
     fn from_evidence(evidence: &[Evidence<'_>], now: Timestamp) -> Self {
@@ -57,6 +61,7 @@ impl Power {
             state: newest.state.replace('_', " "),
             read_at: newest.at.to_string(),
             is_current: !is_in_doubt && now.since(newest.at) < MAX_AGE,
+            is_repeated: false,
         }
     }
 
@@ -76,7 +81,7 @@ impl Power {
     pub(super) fn with_age(&self, now: Timestamp) -> Markup {
         html! {
             (self.brief())
-            @if !self.state.is_empty() { span.muted { " when read " (ago(&self.read_at, now)) } }
+            @if !self.state.is_empty() && !self.is_repeated { span.muted { " when read " (ago(&self.read_at, now)) } }
         }
     }
 }

@@ -7,12 +7,6 @@ cases:
   - name: a power operation that is not approved waits for the release
     facts: { requests.maintenance: true, requests.maintenance_operation: power_off }
     expect: { wait: tenant owns, does: [] }
-  - name: an approved power_on
-    facts: { requests.maintenance: true, requests.maintenance_approved: true, requests.maintenance_operation: power_on }
-    expect: { go: Assigned/Ready, does: [redfish.power_on, db.clear_request] }
-  - name: an approved power_off
-    facts: { requests.maintenance: true, requests.maintenance_approved: true, requests.maintenance_operation: power_off }
-    expect: { go: Assigned/Ready, does: [redfish.power_off, db.clear_request] }
   - name: a host that was turned off says so
     facts: { bmc.last_power_request: "off", bmc.power: "off" }
     expect: { wait: The host is off, tenant_sees: Ready }
@@ -25,12 +19,6 @@ cases:
   - name: a release turns a host on whose DPUs have to acknowledge an update
     facts: { bmc.last_power_request: "off", instance.network_update_pending: true, instance.deletion_requested: true }
     expect: { go: Assigned/Ready, does: [redfish.power_on] }
-  - name: an approved power_cycle
-    facts: { requests.maintenance: true, requests.maintenance_approved: true, requests.maintenance_operation: power_cycle }
-    expect: { go: Assigned/Ready, does: [redfish.ac_power_cycle, db.clear_request] }
-  - name: an approved bmc_reset
-    facts: { requests.maintenance: true, requests.maintenance_approved: true, requests.maintenance_operation: bmc_reset }
-    expect: { go: Assigned/Ready, does: [redfish.bmc_reset, db.clear_request] }
   - name: an approved update waits for a slot
     facts: { requests.host_reprovision: true, requests.host_reprovision_approved: true, requests.update_queued: true }
     expect: { wait: max_concurrent_updates }

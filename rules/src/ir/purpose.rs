@@ -38,7 +38,7 @@ macro_rules! purposes {
         }
 
         impl Purpose {
-            /// Returns all purposes, those of states first.
+            /// Returns all purposes.
             pub fn all() -> impl Iterator<Item = Self> {
                 [$(Self::$variant),*].into_iter()
             }
@@ -147,4 +147,35 @@ purposes! {
     /// The alert is no fault, but says what is due or has been ordered. It makes no rented host need attention.
     Routine, "routine", Probe,
         ["Quarantine", "FirmwareOutdated", "FirmwareUnproven", "FirmwareUnread", "StaleAgentVersion"];
+    /// Firmware or a DPU's system may be being written, so only `--risk-damage` interrupts the host or its BMC.
+    Flashing, "flashing", State, [
+        "HostReprovision/WaitingForRackFirmwareUpgrade",
+        "HostReprovision/WaitingForManualUpgrade",
+        "HostReprovision/WaitingForScoutUpgrade",
+        "HostReprovision/WaitingForScript",
+        "HostReprovision/WaitingForUpload",
+        "HostReprovision/WaitingForFirmwareUpgrade",
+        "HostReprovision/ResetForNewFirmware",
+        "HostReprovision/NewFirmwareReportedWait",
+        "DPUInit/InstallDpuOs/InstallingBFB",
+        "DPUInit/InstallDpuOs/WaitForInstallComplete",
+        "DPUInit/DpfStates/WaitingForReady",
+        "DPUInit/Init",
+        "DPUInit/WaitingForPlatformConfiguration",
+        "DPUReprovision/InstallDpuOs/InstallingBFB",
+        "DPUReprovision/InstallDpuOs/WaitForInstallComplete",
+        "DPUReprovision/DpfStates/WaitingForReady",
+        "DPUReprovision/WaitingForNetworkInstall",
+        "DPUReprovision/BmcFirmwareUpgrade",
+        "DPUReprovision/FirmwareUpgrade",
+        "DPUReprovision/VerifyFirmareVersions",
+        "Decommissioning/DeconfiguringDpus/InstallingBfb",
+        "Decommissioning/DeconfiguringDpus/WaitForInstallComplete"
+    ];
+    /// The controller no longer reaches the host's BMC, so it takes no power request.
+    WithoutBmc, "without_bmc", State, [
+        "Decommissioning/WaitingForBmcDhcpAcknowledgement",
+        "Decommissioning/DeletingManagedCredentials",
+        "Decommissioning/Decommissioned"
+    ];
 }

@@ -1,4 +1,4 @@
-title: A reinstallation turns a host on that an operator has just turned off, and the judge misses that it was off
+title: A reinstallation turns a host on that an operator has just turned off
 events:
   - tenants: {do: create_server, tenant: amber, name: a, host: 3, image: true}
   - rest

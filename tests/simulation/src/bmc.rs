@@ -160,6 +160,10 @@ impl Machine {
     }
 
     fn reset(&mut self, reset: ResetType) {
+        // The system of every second boot ignores the request to shut down.
+        if reset == ResetType::GracefulShutdown && self.boots.is_multiple_of(2) {
+            return;
+        }
         let was_on = self.on;
         self.on = !matches!(reset, ResetType::ForceOff | ResetType::GracefulShutdown);
         let starts = self.on && (!was_on || reset != ResetType::On);

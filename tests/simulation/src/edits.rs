@@ -25,7 +25,7 @@ const PLACES: [&str; 12] = [
     "state(\"Assigned/BootingWithDiscoveryImage\")",
     "state(\"Ready\")",
     "state(\"WaitingForCleanup/HostCleanup\")",
-    "steps(\"tenant_power\")",
+    "steps(\"installation\")",
     "any_state(\"admin_force_delete\")",
     "any_state(\"operator_reset\")",
     "boots(\"installer\"",

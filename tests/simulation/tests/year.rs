@@ -40,12 +40,10 @@ fn an_entry_fails_once_its_fault_no_longer_shows() {
 }
 
 #[test]
-fn a_start_that_is_told_to_wait_is_repeated_at_rest() {
+fn a_stop_that_is_told_to_wait_is_repeated_at_rest() {
     let script = "events:
         - tenants: {do: create_server, tenant: amber, name: a, host: 1}
-        - rest
-        - tenants: {do: stop, tenant: amber, name: a}
-        - tenants: {do: start, tenant: amber, name: a}";
+        - tenants: {do: stop, tenant: amber, name: a}";
     let outcome = live_script(script).unwrap();
     assert_eq!(outcome.counts.get("requests repeated at rest"), Some(&1), "{outcome}");
     assert!(outcome.failures.is_empty() && !outcome.to_string().contains("Never accepted"), "{outcome}");

@@ -224,7 +224,7 @@ async fn a_wide_range_of_ports_is_one_rule() {
 #[tokio::test]
 async fn a_release_reaches_the_boot_server_whatever_the_group_says() {
     let database = "[{direction: ingress, action: permit, protocol: tcp, destination_ports: 5432}]";
-    for (changes, server, group_stays) in [("{}", BOOT_SERVER, true), ("services: null", "192.0.2.80", false)] {
+    for (changes, server) in [("{}", BOOT_SERVER), ("services: null", "192.0.2.80")] {
         let (site, instance) = rented(changes, false, false, Some(database)).await;
         let boots = async || {
             let (lists, reply) = (site.lists(1).await, Probe { source_port: 8080, ..Probe::tcp(server, HOST, 49152) });
@@ -236,7 +236,7 @@ async fn a_release_reaches_the_boot_server_whatever_the_group_says() {
         site.release(&instance).await;
         assert_eq!(boots().await, [true; 2]);
         assert_ne!(version().await, before);
-        assert_eq!(site.lists(1).await.receives(PORT, Probe::tcp(NEIGHBOR, HOST, 22)), !group_stays);
+        assert!(!site.lists(1).await.receives(PORT, Probe::tcp(NEIGHBOR, HOST, 5432)));
     }
 }
 

@@ -232,6 +232,7 @@ const ACTIONS: &[ActionSpec] = &[
     power(RESTART_DPU, Interrupts, PowerWork::RestartDpus).seen_by(Evidence::LastReset).stales(&[Dpu::secure_boot]),
     power("redfish.restart_all_dpus", Interrupts, PowerWork::RestartDpus).seen_by(Evidence::LastReset),
     power("redfish.power_off", Interrupts, PowerWork::Reset(ResetType::ForceOff)),
+    power(crate::power::SHUT_DOWN, Interrupts, PowerWork::ShutDown),
     power("redfish.power_on", Harmless, PowerWork::Reset(ResetType::On)).stales(BOOT),
     // After a power cycle the BMC may know only of its first half, so there is no evidence, and it is done again.
     power("redfish.ac_power_cycle", Interrupts, PowerWork::Reset(ResetType::PowerCycle)).within(120).stales(BOOT),

@@ -5,6 +5,8 @@ use std::{collections::BTreeMap, fmt::Display};
 use fleet::{EventKind, RequestKind};
 use types::did_you_mean;
 
+use crate::power::{GRACE_PERIOD, IN_BULK, Order};
+
 /// A kind of request or event, and the arguments that it can have.
 #[derive(Debug, Clone, Copy)]
 pub struct Signature<K> {
@@ -104,9 +106,6 @@ const MAC: Parameter = Parameter::needed("mac", &[]);
 const ACTION: Parameter = Parameter::needed("action", &[]);
 const OPERATIONS: [&str; 4] = ["power_on", "power_off", "power_cycle", "bmc_reset"];
 
-/// With this argument, a power operation is done even where it can damage the host.
-pub(crate) const RISK_DAMAGE: &str = "risk_damage";
-
 const fn request(kind: RequestKind, parameters: &'static [Parameter]) -> Signature<RequestKind> {
     Signature { kind, parameters }
 }
@@ -132,7 +131,9 @@ pub(crate) const REQUESTS: &[Signature<RequestKind>] = &[
             Parameter::needed("operation", &OPERATIONS),
             APPROVED,
             Parameter::optional("immediate", &BOOL),
-            Parameter::optional(RISK_DAMAGE, &BOOL),
+            Parameter::optional(Order::RISK_DAMAGE, &BOOL),
+            Parameter::optional(IN_BULK, &BOOL),
+            Parameter::optional(GRACE_PERIOD, &[]),
         ],
     ),
     request(RequestKind::Reset, &[]),

@@ -7,7 +7,7 @@ use fleet::{
 use types::Timestamp;
 
 use super::{findings::Findings, journal};
-use crate::act;
+use crate::{act, power};
 
 /// How the sources of hardware monitors begin.
 const MONITORS: &str = "hardware-health.";
@@ -37,6 +37,9 @@ pub(super) fn host(record: &HostRecord, found: &Findings<'_>) -> rules::Host {
         associated_dpus: i64::try_from(record.dpus.len() + missing).unwrap_or(i64::MAX),
         use_admin_network: record.host.use_admin_network,
         quarantined: record.is_quarantined(),
+        kept_off: power::Owner::Operator.wants_off(record),
+        came_on: power::has_come_on(record),
+        went_off: power::is_off_unasked(record),
         never_locked: record.host.bmc.never_lock,
         discovered_at: event(&[EventKind::Discovered]),
         rebooted_at: event(&[EventKind::Rebooted]),

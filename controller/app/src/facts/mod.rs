@@ -32,7 +32,7 @@ pub(crate) use findings::finding_of;
 pub(crate) use hardware::{missing_parts, serial_mismatch, with_hardware_faults};
 pub(crate) use installation::{agent_relays_boots, awaits_call_home, boots_without_dpus, is_boot_interface};
 pub use kinds::Signature;
-pub(crate) use kinds::{EVENTS, REQUESTS, RISK_DAMAGE};
+pub(crate) use kinds::{EVENTS, REQUESTS};
 pub use machines::AGENT_SOURCE;
 pub(crate) use requests::is_current_retry;
 

@@ -10,9 +10,8 @@ use super::{
     findings::Findings,
     installation::{asks_for_call_home, with_installation},
     journal,
-    kinds::RISK_DAMAGE,
 };
-use crate::act;
+use crate::{act, power::Order};
 
 pub(super) fn requests(record: &HostRecord) -> rules::Requests {
     let stands = |kind| record.request(kind).is_some();
@@ -38,7 +37,7 @@ pub(super) fn requests(record: &HostRecord) -> rules::Requests {
         maintenance_approved,
         maintenance_immediate: says(RequestKind::Maintenance, "immediate")
             && (record.instance.is_none() || maintenance_approved),
-        maintenance_risks_damage: says(RequestKind::Maintenance, RISK_DAMAGE),
+        maintenance_risks_damage: says(RequestKind::Maintenance, Order::RISK_DAMAGE),
         maintenance_operation: serde_json::from_value(operation.into()).unwrap_or_default(),
         reset: stands(RequestKind::Reset),
         retry: record.request(RequestKind::Retry).is_some_and(|request| is_current_retry(record, request.at)),

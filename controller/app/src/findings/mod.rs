@@ -17,7 +17,7 @@ pub(crate) use accounts::KnownAccounts;
 pub(crate) use decommission::{DHCP_REPORTS, DhcpReport, DhcpReports, FACTORY_RESET, is_factory_reset};
 pub(crate) use rollout::{DatedMark, Given, Reached};
 pub(crate) use sensors::BootReading;
-pub(crate) use servers::{KeyedRequest, OPERATOR_STOP};
+pub(crate) use servers::KeyedRequest;
 
 /// The challenge that the host's next quote has to answer, whatever comes of that.
 pub(crate) const CHALLENGED: TypedFinding<Challenged> =

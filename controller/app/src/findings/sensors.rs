@@ -29,10 +29,15 @@ impl BootReading {
         End::Machine,
     );
 
+    /// Returns when the host has last booted. A power-on counts too, since a repair can have come before it.
+    pub(crate) fn last_boot(record: &HostRecord) -> Option<Timestamp> {
+        record.booted_at().max(crate::power::powered_on_at(record))
+    }
+
     /// Returns the time of the host's last boot if its parts have not been read since.
     pub(crate) fn unread_boot(record: &HostRecord) -> Option<Timestamp> {
-        let boot = record.booted_at()?;
-        let is_read = Self::FINDING.of(record).is_some_and(|found| found.value.boot == boot.micros());
+        let boot = Self::last_boot(record)?;
+        let is_read = Self::FINDING.of(record).is_some_and(|found| found.value.boot >= boot.micros());
         if is_read { None } else { Some(boot) }
     }
 

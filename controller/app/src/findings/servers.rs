@@ -1,18 +1,10 @@
 //! What a host remembers of the requests for its server.
 
 use fleet::{
-    InstanceId, TypedFinding,
+    TypedFinding,
     declared::{End, Repair, Stored, Times},
 };
 use serde::{Deserialize, Serialize};
-
-/// The instance whose host an operator has last had turned off. A stop or a start of the server removes it.
-pub(crate) const OPERATOR_STOP: TypedFinding<InstanceId> = TypedFinding::declare(
-    Stored::named("server.operator_stop"),
-    Repair::Discard("the tenant is not told who has turned the host off"),
-    Times::None,
-    End::Instance,
-);
 
 /// A restart or a reinstallation that came with an idempotency key.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -10,7 +10,7 @@ use super::{
     tenancy::{RETURN, Tenancy},
     unknown_tenant::FENCED_QUARANTINE,
 };
-use crate::{bmc_identity, findings, firmware, supernics};
+use crate::{bmc_identity, findings, firmware, power, supernics};
 
 /// All declarations of this crate. A site gives them to its store, which ends the findings and corrects their times.
 pub(crate) const DECLARED_FINDINGS: &[Declaration] = &[
@@ -30,13 +30,15 @@ pub(crate) const DECLARED_FINDINGS: &[Declaration] = &[
     Declaration::of(&findings::KeyedRequest::FINDING),
     Declaration::of(&findings::KnownAccounts::FINDING),
     Declaration::of(&findings::LOGIN_SHOWN),
-    Declaration::of(&findings::OPERATOR_STOP),
     Declaration::of(&findings::Reached::FINDING),
     Declaration::of(&findings::RELOCK),
     Declaration::of(&findings::SILENT_SYSTEM),
     Declaration::of(&firmware::DpuUpdate::FINDING),
     Declaration::of(&firmware::SentFiles::FINDING),
     Declaration::of(&firmware::UpdateStep::FINDING),
+    Declaration::of(&power::OFF_BY_OPERATOR),
+    Declaration::of(&power::OFF_BY_TENANT),
+    Declaration::of(&power::Watch::FINDING),
     Declaration::of(&supernics::LOCKS),
 ];
 

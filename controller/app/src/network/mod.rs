@@ -32,7 +32,7 @@ pub use security::{
 };
 pub(crate) use segments::add_prefixes;
 pub use segments::{create_segment, delete_segment};
-pub(crate) use site_image::{renew_for_site_image, shuts_out_site_image};
+pub(crate) use site_image::renew_for_site_image;
 pub(crate) use vpc::{OPERATOR, free_prefix, plan_vpc, set_dns};
 pub use vpc::{create_vpc, delete_vpc, peer_vpcs, set_source_check};
 pub use vpc_error::VpcError;

@@ -23,7 +23,7 @@ pub(crate) async fn renew_for_site_image(tx: &mut Tx, before: &HostRecord, now: 
 
 /// True if the image needs an opening: in a security group, or on a primary DPU that the instance does not use. It also
 /// needs the site's name servers in place of a VPC's.
-pub(crate) async fn shuts_out_site_image(tx: &mut Tx, instance: &Instance) -> Result<bool, StoreError> {
+async fn shuts_out_site_image(tx: &mut Tx, instance: &Instance) -> Result<bool, StoreError> {
     const PRIMARY: u32 = 0;
     if instance.interfaces.is_empty() {
         return Ok(false);

@@ -115,9 +115,30 @@ impl Evaluation<'_> {
         if is_overdue {
             return self.stay_with_error(reason, gate, false, Some(TURN_POLL)).await;
         }
+        self.stay_at(gate, reason, Some(TURN_POLL)).await
+    }
+
+    /// Keeps the host at a gate of the controller's own.
+    pub(super) async fn stay_at(
+        &self,
+        gate: &str,
+        reason: &str,
+        recheck: Option<Duration>,
+    ) -> Result<Evaluated, StoreError> {
         self.context.counters.count(ReconcileEvent::Wait);
         self.store(commit::staying_at(&self.record.life, reason, gate, Timestamp::now())).await?;
-        Ok(Evaluated::Stays(Some(TURN_POLL)))
+        Ok(Evaluated::Stays(recheck))
+    }
+
+    /// Runs an action that the controller itself has chosen. Returns `None` if it is done.
+    pub(super) async fn run_or_stay_at(
+        &self,
+        gate: &str,
+        action: &Action,
+        reason: &str,
+    ) -> Result<Option<Evaluated>, StoreError> {
+        let Err(failure) = self.run(action, &Step::host(None)).await else { return Ok(None) };
+        self.stay_with_error(&format!("{reason}: {failure}"), gate, false, self.retry_delay(&failure)).await.map(Some)
     }
 
     async fn go(&self, go: &Go) -> Result<Evaluated, StoreError> {
@@ -216,7 +237,7 @@ impl Evaluation<'_> {
         self.commit(&go, why).await
     }
 
-    async fn commit(&self, go: &Go, reason: String) -> Result<Evaluated, StoreError> {
+    pub(super) async fn commit(&self, go: &Go, reason: String) -> Result<Evaluated, StoreError> {
         let movement = Move {
             record: self.record,
             go,
@@ -316,10 +337,13 @@ impl Evaluation<'_> {
     }
 
     async fn stay_with_failure(&self, failure: &ActionError) -> Result<Evaluated, StoreError> {
+        self.stay_with_error(&failure.to_string(), "", false, self.retry_delay(failure)).await
+    }
+
+    fn retry_delay(&self, failure: &ActionError) -> Option<Duration> {
         let delay = failure.next_try().map(|next| next.since(Timestamp::now()).max(MIN_RETRY_DELAY));
         // On a large site, the sweep itself comes by rarely.
-        let delay = delay.or(Some(self.context.settings.sweep));
-        self.stay_with_error(&failure.to_string(), "", false, delay).await
+        delay.or(Some(self.context.settings.sweep))
     }
 
     async fn stay_with_error(

@@ -12,7 +12,7 @@ use crate::{
     rule_packs::{Blocker, unallocatable},
     status::{
         dpu_health::silent_dpus,
-        power::is_stopped,
+        power::is_stopped_on_purpose,
         trouble::{Conditions, Trouble},
     },
 };
@@ -31,6 +31,8 @@ pub(super) struct Observed {
     /// Nobody is paged about the alert that makes it unallocatable.
     is_blocker_suppressed: bool,
     silent_dpus: u64,
+    /// The host has gone off, which explains why its DPUs are silent.
+    went_off: bool,
     is_in_circle: bool,
 }
 
@@ -38,7 +40,7 @@ impl Observed {
     pub(super) fn of(record: &HostRecord, rules: &RuleSet, snapshot: &Snapshot) -> Option<Self> {
         let blocker = unallocatable(rules, record, snapshot);
         let conditions = Conditions::of(record, rules, snapshot, blocker.is_some());
-        if conditions == Conditions::default() {
+        if conditions == Conditions::default() && !is_stopped_on_purpose(record, rules) {
             return None;
         }
         let suppresses = |alert: &types::HealthAlert| {
@@ -48,12 +50,13 @@ impl Observed {
         Some(Self {
             state: record.life.state.clone(),
             conditions,
-            is_suppressed: is_stopped(record, rules)
+            is_suppressed: is_stopped_on_purpose(record, rules)
                 || reports
                     .filter(|report| report.source != IMAGE_SOURCE)
                     .flat_map(|report| &report.alerts)
                     .any(suppresses),
             is_blocker_suppressed: matches!(&blocker, Some(Blocker::Alert(alert, _)) if suppresses(alert)),
+            went_off: snapshot.host.went_off,
             is_in_circle: circles::report(record).is_some(),
             silent_dpus: silent_dpus(record, rules, Timestamp::from_micros(snapshot.now)),
         })
@@ -88,7 +91,10 @@ impl HostGauges {
         for host in hosts {
             let suppressed = u64::from(host.is_suppressed);
             gauges.in_circles += u64::from(host.is_in_circle);
-            gauges.silent_dpus_suppressed += suppressed * host.silent_dpus;
+            // One outage pages once.
+            if host.is_suppressed || (host.went_off && host.conditions.has_outage(now)) {
+                gauges.silent_dpus_suppressed += host.silent_dpus;
+            }
             if host.conditions.has_outage(now) {
                 gauges.rented_critical += 1;
                 gauges.rented_critical_suppressed += suppressed;

@@ -33,6 +33,7 @@ mod last_decisions;
 mod look_ahead;
 mod observe;
 mod permits;
+mod power;
 mod preconditions;
 mod reconciler;
 mod relock;

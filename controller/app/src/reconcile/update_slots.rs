@@ -12,7 +12,10 @@ use store::{DirtyHosts, Store, StoreError};
 use types::Timestamp;
 
 use super::free_share::FreeShare;
-use crate::rule_packs::{ActiveRules, RuleQueries};
+use crate::{
+    power::awaits_power,
+    rule_packs::{ActiveRules, RuleQueries},
+};
 
 /// The rules' limit, and the fact by which a state waits for it.
 pub(super) const LIMIT: &str = "max_concurrent_updates";
@@ -38,7 +41,8 @@ pub(super) struct Granting {
 }
 
 impl UpdateSlots {
-    /// Grants a slot to a host whose state waits for one, or queues it. Returns whether its record has changed.
+    /// Grants a slot to a host whose state waits for one, or queues it. A host that has to be turned on first gives its
+    /// slot back. Returns whether its record has changed.
     pub(super) async fn admit(
         &self,
         store: &Store,
@@ -48,6 +52,11 @@ impl UpdateSlots {
     ) -> Result<bool, StoreError> {
         let active = queries.rules();
         let host = &record.host.id;
+        if record.due_updates().next().is_some() && awaits_power(record, rules) {
+            self.forget(host);
+            let has_begun = rules.purposes().is_update(record.life.state.as_str());
+            return if has_begun { Ok(false) } else { note_slot(store, record, UpdateSlot::Queued).await };
+        }
         if !lacks_slot(record, active)
             || !rules.state_reads(&record.life.state, FACT)
             || waits_at_step(record, rules, queries)
@@ -70,17 +79,7 @@ impl UpdateSlots {
             UpdateSlot::Granted => self.forget(host),
             UpdateSlot::Queued => drop(self.queue().insert(host.clone())),
         }
-        if record.update_slot() == Some(slot) {
-            return Ok(false);
-        }
-        let mut tx = store.write().await?;
-        // A request may have been withdrawn meanwhile.
-        let due: Vec<Request> = tx.host_record(host).await?.due_updates().cloned().collect();
-        for request in due {
-            tx.put_request(host, &slot.note_in(request)).await?;
-        }
-        tx.commit().await?;
-        Ok(true)
+        note_slot(store, record, slot).await
     }
 
     /// Has queued hosts evaluated while there are free slots. Whatever frees one is followed by an evaluation.
@@ -109,6 +108,22 @@ impl UpdateSlots {
     fn queue(&self) -> MutexGuard<'_, BTreeSet<MachineId>> {
         self.queue.lock().unwrap_or_else(PoisonError::into_inner)
     }
+}
+
+/// Notes a slot in the host's due updates. Returns whether its record has changed.
+async fn note_slot(store: &Store, record: &HostRecord, slot: UpdateSlot) -> Result<bool, StoreError> {
+    if record.update_slot() == Some(slot) {
+        return Ok(false);
+    }
+    let host = &record.host.id;
+    let mut tx = store.write().await?;
+    // A request may have been withdrawn meanwhile.
+    let due: Vec<Request> = tx.host_record(host).await?.due_updates().cloned().collect();
+    for request in due {
+        tx.put_request(host, &slot.note_in(request)).await?;
+    }
+    tx.commit().await?;
+    Ok(true)
 }
 
 /// Whether a host has an update that is due, and no slot for it.

@@ -16,6 +16,7 @@ use super::{commit, context::Context, counters::ReconcileEvent, observe::Questio
 use crate::{
     act, facts,
     interlocks::{Circumstances, Hold, Intent, Refusal, check, declared_findings},
+    power::Watch,
     status::pending::obsolete_requests,
 };
 
@@ -41,6 +42,13 @@ pub(super) async fn current_record(context: &Context, host: &MachineId) -> Resul
     }
     if record.as_ref().is_some_and(|record| obsolete_requests(record).next().is_some()) {
         drop_obsolete_requests(context, host).await?;
+        record = read().await?;
+    }
+    // Nothing keeps the reading of the power current on a site that has turned the sensors off.
+    if !context.settings.site.sensors && record.as_ref().is_some_and(|record| Watch::FINDING.of(record).is_some()) {
+        let mut tx = context.store.write().await?;
+        tx.remove_finding(host, Watch::FINDING.id()).await?;
+        tx.commit().await?;
         record = read().await?;
     }
     Ok(record)

@@ -20,6 +20,7 @@ use super::{
     look_ahead::hold_ahead,
     observe::Questions,
     permits::Permit,
+    power::{self, Taken},
     relock, retirement,
     schedule::{Evaluated, Outcome},
     settled,
@@ -37,6 +38,9 @@ use crate::{
 
 /// Limit for rounds of questions to BMCs for one decision.
 const MAX_ROUNDS: usize = 6;
+
+/// An order for power takes fewer steps than this.
+const MAX_POWER_STEPS: usize = 8;
 
 /// Evaluates hosts, one per call.
 pub(super) struct Worker {
@@ -103,7 +107,10 @@ impl Worker {
             let Some(admitted) = store.cached().await?.current(host) else { return Ok(self.forget(host)) };
             record = admitted;
         }
-        let decided = self.decide(&mut record, &rules, permit).await?;
+        let decided = match Box::pin(self.follow_power(&mut record, &rules, permit)).await? {
+            Some(decided) => decided,
+            None => self.decide(&mut record, &rules, permit).await?,
+        };
         self.circles.forget_if_rested(&record, &rules);
         if decided.outcome.evaluated == Evaluated::Moved {
             self.circles.note_move(&self.context.store, &record).await;
@@ -114,6 +121,37 @@ impl Worker {
             outcome.settled = outcome.settled.with_fixed_timer();
         }
         Ok(outcome)
+    }
+
+    /// Switches the host's power as it was ordered, or lets it rest while it has to be off. Returns `None` if the rules
+    /// decide the host.
+    async fn follow_power(
+        &self,
+        record: &mut HostRecord,
+        rules: &RuleSet,
+        permit: &Permit,
+    ) -> Result<Option<Decided>, StoreError> {
+        let context = &self.context;
+        for _ in 0..MAX_POWER_STEPS {
+            let Some((step, questions)) = power::next_step(context, permit, record, rules).await? else {
+                return Ok(None);
+            };
+            self.last_decisions.remove(&record.host.id);
+            let snapshot = &context.snapshot(record);
+            self.update_gauges(record, rules, snapshot);
+            let Explanation { decision, arms, .. } = &rules.explain(snapshot);
+            let evaluation =
+                Evaluation { context, permit, rules, record, snapshot, decision, arms, depends_on_bmcs: false };
+            let taken = power::take(&evaluation, &self.circumstances(rules, snapshot), step).await?;
+            if let Taken::Ended(evaluated) = taken {
+                let until_overdue = facts::until_overdue(snapshot, rules);
+                return Ok(Some(Decided { outcome: evaluated.into(), questions, until_overdue, image_retry: None }));
+            }
+            let Some(changed) = context.store.cached().await?.current(&record.host.id) else { break };
+            *record = changed;
+        }
+        let outcome = Evaluated::Conflict.into();
+        Ok(Some(Decided { outcome, questions: Questions::default(), until_overdue: None, image_retry: None }))
     }
 
     /// Asks the rules and carries out their decision, unless they would see the same as last time.

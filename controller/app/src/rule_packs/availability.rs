@@ -7,6 +7,7 @@ use types::HealthAlert;
 use crate::{
     interlocks::{Held, Interlock, Unreadable},
     periodic_work::is_periodic,
+    power,
     status::dpu_health::silence_classifications,
 };
 
@@ -77,6 +78,12 @@ pub(super) fn availability(
         && let Some(unreadable) = Unreadable::first(host)
     {
         return Availability::Busy(unreadable.describe());
+    }
+    // The rules do not run for such a host, so their decision says nothing.
+    if host.instance.is_none() && snapshot.host.kept_off {
+        let reason = power::why_kept_off(host);
+        let is_free = is_in_free_state(rules, &snapshot);
+        return if is_free { Availability::Unallocatable(Blocker::Rules(reason)) } else { Availability::Busy(reason) };
     }
     let blocker = blocker(rules, &snapshot, allow_unhealthy);
     let is_reserved = tenant.is_some_and(|tenant| is_reserved_against(host, tenant)) && rules.enforces_reservations();
@@ -153,6 +160,12 @@ fn is_in_free_state(rules: &RuleSet, snapshot: &Snapshot) -> bool {
 fn blocker(rules: &RuleSet, snapshot: &Snapshot, allow_unhealthy: bool) -> Option<Blocker> {
     if awaits_wipe(rules, snapshot) {
         return Some(Blocker::Uncleaned);
+    }
+    if snapshot.host.kept_off {
+        return Some(Blocker::Rules("an operator has turned it off".to_owned()));
+    }
+    if snapshot.host.went_off {
+        return Some(Blocker::Rules("it is off".to_owned()));
     }
     if !allow_unhealthy && let Some((alert, classification)) = rules.prevented_by(Prevented::Allocation, snapshot) {
         return Some(Blocker::Alert(Box::new(alert), classification.to_owned()));

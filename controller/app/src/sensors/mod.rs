@@ -8,6 +8,7 @@
 //! turns         when each host is due for a pass. Pure
 //! admission     whether a host's BMC may be read
 //! false_alarms  which faults the rules ignore. Pure
+//! power         what a pass has to store of a host's power. Pure
 //! watch         the driver `sensors`, which runs the passes
 //! storing       stores faults, detectors, unread BMCs and the leaks of racks
 //! identities    the driver `bmc_identity`, which reads BMCs whose address or key is new
@@ -20,6 +21,7 @@ mod false_alarms;
 mod identities;
 mod lost_parts;
 mod on_request;
+mod power;
 mod storing;
 mod turns;
 mod watch;

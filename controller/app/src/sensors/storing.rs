@@ -93,6 +93,24 @@ impl FaultWriter {
         tx.commit().await
     }
 
+    /// Stores what has changed of a host's power, unless a command or another reading has come since `record`.
+    pub(super) async fn power(&self, record: &HostRecord, changed: &[Finding]) -> Result<(), StoreError> {
+        if changed.is_empty() {
+            return Ok(());
+        }
+        let Some(mut tx) = self.begin(record, None).await? else { return Ok(()) };
+        let host = &record.host.id;
+        let current = tx.host_record(host).await?;
+        let is_same = |fact| current.finding(host, fact) == record.finding(host, fact);
+        if !is_same(rules::Bmc::power) || !is_same(rules::Bmc::last_power_request) {
+            return Ok(());
+        }
+        for finding in changed {
+            tx.put_finding(host, finding).await?;
+        }
+        tx.commit().await
+    }
+
     /// Notes since when and why a host's BMC has not been read completely, or that it has been.
     pub(super) async fn coverage(&self, record: &HostRecord, coverage: Coverage) -> Result<(), StoreError> {
         let stored = record.finding(&record.host.id, FindingId::SENSORS_UNREAD);

@@ -9,7 +9,7 @@ use bmc::sensors::{Layout, Reading};
 use fleet::{SensorSettings, hardware::Pass};
 use types::Timestamp;
 
-use super::account::Account;
+use super::{account::Account, power::PowerPasses};
 
 /// While a host has a fault or was not read completely, a full pass follows so many quick ones.
 const QUICK_PER_FULL: u32 = 10;
@@ -47,6 +47,7 @@ pub(super) struct Turns {
     /// A full pass was made due for the boot at this time.
     followed_boot: Option<Timestamp>,
     pub(super) account: Account,
+    pub(super) power: PowerPasses,
     /// The last full pass has found parts missing, which count only if the next one does so too.
     pub(super) suspects_loss: bool,
 }
@@ -72,6 +73,7 @@ impl Turns {
             retried_at: None,
             followed_boot: None,
             account: Account::default(),
+            power: PowerPasses::default(),
             suspects_loss: false,
         }
     }

@@ -29,6 +29,7 @@ use crate::{
     driver::{Needs, PassError, Schedule, StaticDriver},
     facts,
     findings::BootReading,
+    power::power_word,
     site::Site,
 };
 
@@ -74,6 +75,7 @@ struct HostPass {
     is_urgent: bool,
     /// The host had last booted at this time when the pass began.
     boot: Timestamp,
+    began_at: Timestamp,
 }
 
 /// Reads each host's BMC in turn, and stores the faults that begin and end.
@@ -176,6 +178,7 @@ impl SensorWatch {
                     due,
                     is_urgent: pass == Pass::Full && turns.is_outdated,
                     boot: Timestamp::default(),
+                    began_at: Timestamp::default(),
                 });
             }
         }
@@ -202,7 +205,8 @@ impl SensorWatch {
             let Some(turns) = self.turns.get_mut(&next.host) else { continue };
             let Some(record) = site.host(&next.host) else { continue };
             turns.begin(pass);
-            next.boot = record.booted_at().unwrap_or_default();
+            next.boot = BootReading::last_boot(&record).unwrap_or_default();
+            next.began_at = Timestamp::now();
             let layout = turns.layout.clone();
             let admitted = check_bmc(&record).and_then(|login| Ok((login.clone(), admit(&self.site, site, &record)?)));
             let (login, permit) = match admitted {
@@ -244,7 +248,7 @@ impl SensorWatch {
 
     /// Sets the host's next turn before anything is stored, so that a failure of the database does not end its watch.
     async fn end(&mut self, ended: HostPass, mut reading: Reading) -> Result<(), StoreError> {
-        let HostPass { host, pass, due, boot, .. } = ended;
+        let HostPass { host, pass, due, boot, began_at, .. } = ended;
         let now = types::steady_now();
         let Some(record) = self.writer.store.cached_now().and_then(|site| site.host(&host)) else {
             // If the host still exists, the next list gives it new turns.
@@ -270,7 +274,9 @@ impl SensorWatch {
         }
         let before = KnownFaults::of(&record);
         let after = self.faults_after(&record, &before, pass, &reading);
+        let mut power = Vec::new();
         if pass == Pass::Quick {
+            power = turns.power.note(&record, reading.power.map(power_word), began_at);
             turns.end_quick(&reading, due, &self.settings, now);
         } else {
             turns.end_full(&reading, self.outlook(&record, &reading, &before, &after), &self.settings, now);
@@ -305,6 +311,7 @@ impl SensorWatch {
         if pass == Pass::Full {
             self.writer.parts(&record, &reading).await?;
         }
+        self.writer.power(&record, &power).await?;
         self.writer.detectors(&record, &detectors).await?;
         // This lets the host go to a tenant, so it follows the faults.
         if let Some(boot_reading) = boot_reading {

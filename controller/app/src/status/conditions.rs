@@ -7,9 +7,9 @@ use types::Timestamp;
 
 use super::{
     dpu_health::{has_faulty_dpu, silent_dpus},
-    power::{Power, is_stopped},
+    power::Power,
 };
-use crate::findings::OPERATOR_STOP;
+use crate::power::{self, Owner};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Condition {
@@ -36,7 +36,10 @@ impl Condition {
             conditions.push(Self::Fenced);
         }
         conditions.extend(Self::of_running(record, rules, now));
-        if record.life.outcome.interlock().is_some() || waits_for_failing_work(record, rules) {
+        if record.life.outcome.interlock().is_some()
+            || power::has_come_on(record)
+            || waits_for_failing_work(record, rules)
+        {
             conditions.push(Self::Held);
         }
         if has_failed_installation(record) {
@@ -47,13 +50,14 @@ impl Condition {
 
     /// A host is off, silent or without its links at times while the site works on it, which is no condition.
     fn of_running(record: &HostRecord, rules: &RuleSet, now: Timestamp) -> Option<Self> {
-        if is_stopped(record, rules) && Power::of(record, rules, now) == Power::Off {
-            let instance = record.instance.as_ref()?;
-            let is_by_operator = OPERATOR_STOP.of(record).is_some_and(|stop| stop.value == instance.id);
-            return Some(if is_by_operator { Self::TurnedOffByOperator } else { Self::Off });
-        }
         let state = &record.life.state;
         let should_run = rules.is_for(Purpose::InUse, state) || rules.is_for(Purpose::NetworkUpdate, state);
+        if Owner::Operator.wants_off(record) && !power::has_come_on(record) {
+            return Some(Self::TurnedOffByOperator);
+        }
+        if should_run && Power::of(record, rules, now) == Power::Off {
+            return Some(Self::Off);
+        }
         if should_run && silent_dpus(record, rules, now) > 0 {
             return Some(Self::Silent);
         }
@@ -86,7 +90,7 @@ impl Condition {
             Self::Silent => "the host's network card does not report, so the host may be off or cut off",
             Self::Degraded => "the host's network card reports a fault, such as a link that is down",
             Self::Off => "the host is off",
-            Self::TurnedOffByOperator => "the site's operators have turned the host off",
+            Self::TurnedOffByOperator => "the site's operators have turned the host off, and only they can turn it on",
             Self::Held => "the site cannot act on the host now, so requests may have to wait for its operators",
             Self::ReleaseHeld => "the release waits for the site's operators, and is not billed",
             // The details have the installer's own account.

@@ -4,7 +4,7 @@ use fleet::HostRecord;
 use rules::{AlertSeen, Prevented, Purpose, RuleSet, Snapshot};
 use types::{HealthAlert, Timestamp};
 
-use super::power::is_stopped;
+use super::power::is_stopped_on_purpose;
 
 /// The variants are ordered from the least grave to the gravest.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -60,7 +60,8 @@ impl RankedAlerts {
     pub(crate) fn of(record: &HostRecord, rules: &RuleSet, snapshot: &Snapshot) -> Self {
         let gravity = |alert: &HealthAlert| {
             // The DPUs of a stopped host have no power.
-            let is_expected = rules.purposes().includes(Purpose::Silence, &alert.id) && is_stopped(record, rules);
+            let is_expected =
+                rules.purposes().includes(Purpose::Silence, &alert.id) && is_stopped_on_purpose(record, rules);
             if is_expected { Gravity::Routine } else { Gravity::of(&alert.id, &alert.classifications, rules) }
         };
         let judged = rules.judged_alerts(snapshot).into_iter();

@@ -5,9 +5,9 @@ use proto::site::PendingRequest;
 use rules::{Purpose, Purposes};
 use types::Timestamp;
 
-use crate::facts;
 #[allow(deprecated, reason = "released names stay")]
 pub use crate::released::{pending_requests, with_pending_macs};
+use crate::{facts, power};
 
 /// How the facts begin by which a rotation of credentials is requested.
 const CREDENTIALS: &str = "credentials.";
@@ -45,6 +45,12 @@ fn waits_for(record: &HostRecord, purposes: &Purposes, request: &Request) -> Str
             format!("{RELEASE}, or the same request with the argument `approved=true`")
         }
         (Decommission | MachineValidation | BomValidation | BootConfiguration, Some(_)) => RELEASE.to_owned(),
+        (HostReprovision | DpuReprovision, _) if life.outcome.gate == fleet::Outcome::POWER_GATE => {
+            the_host(record, purposes)
+        }
+        (HostReprovision | DpuReprovision, _) if is_for(Purpose::InUse) && power::is_off(record) => {
+            "the start of the host, which is off".to_owned()
+        }
         (HostReprovision | DpuReprovision, _) if record.update_slot() == Some(UpdateSlot::Queued) => {
             "an update slot (the limit `max_concurrent_updates`)".to_owned()
         }

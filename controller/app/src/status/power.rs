@@ -1,15 +1,11 @@
-//! Whether a tenant's host is on, by the last power command and by what its BMC and its DPUs have said since. Pure.
+//! The one word for a host's power that operators and tenants see. Pure.
 
-use std::time::Duration;
-
-use fleet::{Finding, HostRecord, RequestKind};
-use rules::{PowerRequest, PowerState, Purpose, RuleSet};
+use fleet::HostRecord;
+use rules::{MaintenanceOperation, PowerRequest, PowerState, Purpose, RuleSet};
 use types::Timestamp;
 
 use super::dpu_health::silent_dpus;
-
-/// A host that is not read as off so long after the command has not followed it, or its BMC does not answer.
-const STOP_LIMIT: Duration = Duration::from_secs(120);
+use crate::power::{self, Order, SWITCH_LIMIT};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Power {
@@ -22,23 +18,27 @@ pub(crate) enum Power {
 
 impl Power {
     pub(crate) fn of(record: &HostRecord, rules: &RuleSet, now: Timestamp) -> Self {
-        let asked = record.request(RequestKind::Maintenance).filter(|request| request.is_approved());
-        match asked.and_then(|request| request.argument("operation")) {
-            Some("power_on") => return Self::Starting,
-            Some("power_off") => return Self::Stopping,
+        let order = Order::of(record).filter(|order| record.instance.is_some() || order.is_immediate());
+        match order.map(|order| order.operation) {
+            Some(MaintenanceOperation::PowerOn) => return Self::Starting,
+            Some(MaintenanceOperation::PowerOff) => return Self::Stopping,
             _ => {}
         }
-        let Some(stop) = stop_command(record) else {
-            let is_silent = !record.dpus.is_empty() && silent_dpus(record, rules, now) == record.dpus.len() as u64;
-            return if is_silent { Self::Unknown } else { Self::On };
-        };
-        let read = record.finding(&record.host.id, rules::Bmc::power).filter(|read| read.at > stop.at);
-        match read.and_then(|read| read.value.as_str()) {
-            Some(power) if power == PowerState::Off.as_str() => Self::Off,
-            _ if now.since(stop.at) < STOP_LIMIT => Self::Stopping,
-            Some(power) if power == PowerState::On.as_str() => Self::On,
-            _ => Self::Unknown,
+        match (power::current_state(record, now), power::last_command(record)) {
+            (Some(PowerState::Off), _) => Self::Off,
+            (Some(PowerState::PoweringOff), _) => Self::Stopping,
+            (Some(PowerState::On | PowerState::PoweringOn | PowerState::Paused), _) => Self::On,
+            (None, Some((PowerRequest::Off, at))) if now.since(at) < SWITCH_LIMIT => Self::Stopping,
+            (None, _) if power::is_off(record) || power::old_reading(record).is_some() => Self::Unknown,
+            (None, _) => Self::by_dpus(record, rules, now),
         }
+    }
+
+    /// Without a reading, a DPU that reports shows that its host has power.
+    fn by_dpus(record: &HostRecord, rules: &RuleSet, now: Timestamp) -> Self {
+        let is_heard = silent_dpus(record, rules, now) < record.dpus.len() as u64;
+        let is_assumed = record.dpus.is_empty() && record.instance.is_some();
+        if is_heard || is_assumed { Self::On } else { Self::Unknown }
     }
 
     pub(crate) fn name(self) -> &'static str {
@@ -52,14 +52,12 @@ impl Power {
     }
 }
 
-/// Whether a tenant's host was turned off at somebody's request, which silences its DPUs.
+/// True if a tenant's host is off, which silences its DPUs.
 pub(crate) fn is_stopped(record: &HostRecord, rules: &RuleSet) -> bool {
-    rules.is_for(Purpose::InUse, &record.life.state) && stop_command(record).is_some()
+    rules.is_for(Purpose::InUse, &record.life.state) && power::is_off(record)
 }
 
-/// The last power command, if that was to turn the host off.
-fn stop_command(record: &HostRecord) -> Option<&Finding> {
-    record
-        .finding(&record.host.id, rules::Bmc::last_power_request)
-        .filter(|last| last.value == PowerRequest::Off.as_str())
+/// True if the host is stopped because somebody has asked the site for that, so nobody has to be paged.
+pub(crate) fn is_stopped_on_purpose(record: &HostRecord, rules: &RuleSet) -> bool {
+    is_stopped(record, rules) && !power::is_off_unasked(record)
 }

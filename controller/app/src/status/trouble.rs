@@ -13,8 +13,9 @@ use super::{
     dpu_health::silence_limit,
     gravity::{Gravity, RankedAlerts, began_at},
     headline::headline,
+    power::Power,
 };
-use crate::facts;
+use crate::{facts, power};
 
 /// Age from which an alert counts. Each change of a DPU's configuration brings one for half a minute.
 const LASTING: Duration = Duration::from_secs(60);
@@ -185,8 +186,8 @@ impl AttentionGroup {
     }
 }
 
-/// Adds `trouble`, `troubles`, `gist`, `gravity` and `headline` to a summary. `withheld_by` is the cause of `withheld`
-/// that hosts can have in common.
+/// Adds `trouble`, `troubles`, `gist`, `gravity`, `headline` and the power to a summary. `withheld_by` is the cause of
+/// `withheld` that hosts can have in common.
 #[must_use]
 pub fn assessed(
     host: HostSummary,
@@ -235,12 +236,17 @@ fn assessed_by(
         (Some(Trouble::Alerting), _) => format!("alert {}", probes.join(", ")),
         _ => gist_of(&host.reason),
     };
+    let old_reading = power::old_reading(record);
     HostSummary {
         trouble: trouble.map(Trouble::name).unwrap_or_default().to_owned(),
         troubles: conditions.troubles(now).map(|trouble| trouble.name().to_owned()).collect(),
         gist,
         gravity: alerts.gravest().map(|(gravity, _)| gravity.name()).unwrap_or_default().to_owned(),
         headline: headline(&host, record, rules, alerts),
+        power: Power::of(record, rules, now).name().to_owned(),
+        wanted_off_by: power::wanted_off_by(record).to_owned(),
+        last_power: old_reading.map(|(state, _)| state.as_str().to_owned()).unwrap_or_default(),
+        last_power_at: old_reading.map(|(_, at)| at.to_string()).unwrap_or_default(),
         ..host
     }
 }
@@ -265,10 +271,12 @@ fn outage_from(record: &HostRecord, rules: &RuleSet, alerts: &RankedAlerts) -> O
     if !is_rented(record) || !should_run {
         return None;
     }
-    let switched_at = record.finding(&record.host.id, rules::Bmc::last_power_request).map(|command| command.at);
+    let switched_at = power::last_command(record).map(|(_, at)| at).max(power::powered_on_at(record));
     let counts_from = |began: Timestamp| match switched_at {
-        // The DPUs of a host that was off keep their alerts until they have started.
-        Some(switched_at) if began < switched_at => switched_at.after(silence_limit(rules)),
+        // The DPUs of a host that was off count as silent until they have started.
+        Some(switched_at) if began < switched_at.after(LASTING) && !power::is_off_unasked(record) => {
+            switched_at.after(silence_limit(rules))
+        }
         _ => began.after(LASTING),
     };
     alerts.critical_since().map(counts_from).min()

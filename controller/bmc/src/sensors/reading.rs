@@ -68,6 +68,8 @@ pub struct Reading {
     pub missing: Vec<String>,
     /// A system is not on, so its BMC may call parts absent, or not list them.
     pub is_off: bool,
+    /// The power of the host's own system, if the BMC has shown that.
+    pub power: Option<crate::PowerState>,
     /// For the next quick pass; `None` if that has to find it out again.
     pub layout: Option<Layout>,
     /// The BMC has been asked for these resources, and has not handed them out.

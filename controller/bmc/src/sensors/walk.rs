@@ -69,6 +69,16 @@ fn sensors_in(path: &str, body: &Value) -> Vec<Part> {
     SENSOR_LISTS.iter().flat_map(|list| listed_in(path, body, list, PartKind::Sensor)).collect()
 }
 
+/// Returns the power of the host among a BMC's systems. A board of GPUs is a system too, but has no BIOS.
+fn power_of_host(systems: &[(String, Value)]) -> Option<crate::PowerState> {
+    let has_bios = |system: &Value| !system["Bios"].is_null();
+    let is_any_with_bios = systems.iter().any(|(_, system)| has_bios(system));
+    let hosts = systems.iter().map(|(_, system)| system).filter(|system| has_bios(system) || !is_any_with_bios);
+    let mut states = hosts.map(|system| &system["PowerState"]);
+    let first = states.next()?;
+    if states.all(|other| other == first) { serde_json::from_value(first.clone()).ok() } else { None }
+}
+
 impl<'a> Walk<'a> {
     async fn begin(
         redfish: &'a Redfish,
@@ -381,6 +391,7 @@ impl<'a> Walk<'a> {
         Ok(Reading {
             parts: self.parts.all,
             is_off,
+            power: power_of_host(&self.systems),
             layout,
             lacks_events: self.lacks_events,
             ..self.reader.into_reading()

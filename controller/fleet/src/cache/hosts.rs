@@ -48,6 +48,8 @@ pub(super) struct CachedHosts {
     pub with_reported_issue: HashSet<MachineId>,
     /// The state of each host that was granted an update slot.
     pub with_update_slot: HashMap<MachineId, StatePath>,
+    /// The state of each host that an operator has turned off. Its work rests, so it takes no update slot.
+    turned_off: HashMap<MachineId, StatePath>,
     /// The host of each DPU's name and of each machine's address, by their hash, which takes less memory.
     unique: HashMap<u64, MachineId>,
     /// The IP addresses of all BMCs.
@@ -86,6 +88,7 @@ impl CachedHosts {
             self.stats.count(former, -1);
             self.with_work.remove(host);
             self.with_update_slot.remove(host);
+            self.turned_off.remove(host);
             self.with_fenced_dpu.remove(host);
             self.with_reported_issue.remove(host);
             if let Some(instance) = former.instance.as_ref().filter(|has| self.instances.get(&has.id) == Some(host)) {
@@ -132,7 +135,9 @@ impl CachedHosts {
         if record.fenced_dpu().is_some() {
             self.with_fenced_dpu.insert(host.clone());
         }
-        if record.update_slot() == Some(UpdateSlot::Granted) || record.has_periodic_work_slot() {
+        if record.finding(host, crate::FindingId::OFF_BY_OPERATOR).is_some() {
+            self.turned_off.insert(host.clone(), record.life.state.clone());
+        } else if record.update_slot() == Some(UpdateSlot::Granted) || record.has_periodic_work_slot() {
             self.with_update_slot.insert(host.clone(), record.life.state.clone());
         }
         self.stats.count(&record, 1);
@@ -173,7 +178,8 @@ impl CachedHosts {
         let update_states = self.stats.hosts_by_state.iter().filter(|(state, _)| is_update(state));
         let in_update_states: u64 = update_states.map(|(_, hosts)| hosts).sum();
         let granted_elsewhere = self.with_update_slot.values().filter(|state| !is_update(state.as_str())).count();
-        in_update_states + granted_elsewhere as u64
+        let resting = self.turned_off.values().filter(|state| is_update(state.as_str())).count();
+        in_update_states - resting as u64 + granted_elsewhere as u64
     }
 
     /// The counts of the site, with the DPUs that have reported in that second or later.

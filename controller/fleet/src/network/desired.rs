@@ -220,7 +220,8 @@ fn tenant_interface(
         svi_ip: side.svi.map(|svi| svi.to_string()),
     });
     let peers: Vec<&Vpc> = input.vpcs.iter().copied().filter(|other| vpc.peers.contains(&other.id)).collect();
-    let group = PortGroup::of(input.site, instance, vpc, input.groups, SiteImage::of(instance, input.requests));
+    let group =
+        PortGroup::of(input.site, instance, (vpc, &peers), input.groups, SiteImage::of(instance, input.requests));
     Some(forge::FlatInterfaceConfig {
         function_type: function_type as i32,
         virtual_function_id: interface.function.virtual_function(),

@@ -1,12 +1,16 @@
 //! Which security group an interface has, and its rules for the DPU. An instance's own group replaces those of its
 //! VPCs.
 
-use proto::forge;
-use traffic::Ports;
+use std::sync::LazyLock;
+
+use proto::{ConfigVersion, forge};
+use traffic::{Match, Ports};
+use types::Timestamp;
 
 use super::settings::SiteNetwork;
 use crate::records::{
     Instance, Request, RequestKind, SecurityGroup, SecurityRule, TrafficAction, TrafficDirection, TrafficProtocol, Vpc,
+    VpcPrefix,
 };
 
 /// Why a tenant's host has to boot the site's discovery image, which it does on the tenant's network.
@@ -32,6 +36,34 @@ pub fn admits_site_image(instance: &Instance, requests: &[Request]) -> bool {
     SiteImage::of(instance, requests).is_some()
 }
 
+/// The group of a released instance. Its system can run on until its BMC answers, so this permits nothing of its own.
+static RELEASED: LazyLock<SecurityGroup> = LazyLock::new(|| SecurityGroup {
+    name: "site-released".to_owned(),
+    tenant: String::new(),
+    version: ConfigVersion::first(1),
+    stateful_egress: false,
+    rules: Vec::new(),
+    created_at: Timestamp::default(),
+});
+
+/// Returns the rules for packets that a host sends, and for their replies.
+fn both_ways(id: &str, action: TrafficAction, packets: Match) -> [SecurityRule; 2] {
+    [(TrafficDirection::Egress, packets), (TrafficDirection::Ingress, packets.reversed())]
+        .map(|(direction, packets)| SecurityRule::of(id.to_owned(), direction, action, packets))
+}
+
+/// Returns the rules that close only a VPC and its peers. A site that lists no services cannot say what its image needs.
+fn all_but(vpc: &Vpc, peers: &[&Vpc]) -> Vec<SecurityRule> {
+    let prefixes = peers.iter().copied().chain([vpc]).flat_map(Vpc::live_prefixes).flat_map(VpcPrefix::nets);
+    let mut rules =
+        Vec::from_iter(prefixes.flat_map(|net| both_ways("site-released", TrafficAction::Deny, Match::to(net))));
+    for is_ipv6 in [false, true] {
+        let open = both_ways("site-image", TrafficAction::Permit, Match::to(traffic::any_address(is_ipv6)));
+        rules.extend(open.map(|rule| SecurityRule { priority: 1, ..rule }));
+    }
+    rules
+}
+
 /// The security group of an instance's interface.
 #[derive(Debug)]
 pub(super) struct PortGroup<'a> {
@@ -42,29 +74,35 @@ pub(super) struct PortGroup<'a> {
 }
 
 impl<'a> PortGroup<'a> {
-    /// The group of an interface in a VPC. A site that lists no services cannot say what its image needs, so a release
-    /// lifts the group.
+    /// Returns the group of an interface in a VPC that has these peers. A release replaces the tenant's group.
     pub(super) fn of(
         site: &SiteNetwork,
         instance: &Instance,
-        vpc: &Vpc,
+        (vpc, peers): (&Vpc, &[&Vpc]),
         groups: &[&'a SecurityGroup],
         image: Option<SiteImage>,
     ) -> Option<Self> {
-        if image == Some(SiteImage::Release) && site.services.as_ref().is_none_or(Vec::is_empty) {
-            return None;
+        let services = || site.open_services().flat_map(|one| both_ways(&one.id, TrafficAction::Permit, one.packets()));
+        if image == Some(SiteImage::Release) {
+            let lists_services = site.services.as_ref().is_some_and(|services| !services.is_empty());
+            let for_site_image = if lists_services { services().collect() } else { all_but(vpc, peers) };
+            return Some(Self {
+                group: &RELEASED,
+                source: forge::NetworkSecurityGroupSource::NsgSourceInstance,
+                for_site_image,
+            });
         }
         let (name, source) = match instance.own_group() {
             Some(own) => (own, forge::NetworkSecurityGroupSource::NsgSourceInstance),
             None => (vpc.security_group.as_deref()?, forge::NetworkSecurityGroupSource::NsgSourceVpc),
         };
-        let both_ways = |service: &SecurityRule| {
-            let (id, packets) = (&service.id, service.packets());
-            [(TrafficDirection::Egress, packets), (TrafficDirection::Ingress, packets.reversed())]
-                .map(|(direction, packets)| SecurityRule::of(id.clone(), direction, TrafficAction::Permit, packets))
-        };
-        let for_site_image = site.open_services().filter(|_| image.is_some()).flat_map(both_ways).collect();
+        let for_site_image = if image.is_some() { services().collect() } else { Vec::new() };
         Some(Self { group: groups.iter().find(|group| group.name == name)?, source, for_site_image })
+    }
+
+    /// True if this is the group of a released instance.
+    pub(super) fn is_of_release(&self) -> bool {
+        std::ptr::eq(self.group, &*RELEASED)
     }
 
     /// Returns a group that a DPU has reported, whose rules include those for the site's image.

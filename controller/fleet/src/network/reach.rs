@@ -149,8 +149,8 @@ impl<'a> HostPort<'a> {
     ) -> Vec<Self> {
         let port = |instance: &'a Instance, interface: &'a InstanceInterface| {
             let vpc = *vpcs.iter().find(|vpc| vpc.id == interface.vpc)?;
-            let peers = vpcs.iter().copied().filter(|other| vpc.peers.contains(&other.id)).collect();
-            let group = PortGroup::of(site, instance, vpc, groups, SiteImage::of(instance, &record.requests));
+            let peers: Vec<_> = vpcs.iter().copied().filter(|other| vpc.peers.contains(&other.id)).collect();
+            let group = PortGroup::of(site, instance, (vpc, &peers), groups, SiteImage::of(instance, &record.requests));
             let mut port = Self { peers, group, is_assumed_up: false, ..Self::bare(site, record, interface, vpc) };
             if public_port(&instance.interfaces) == Some(interface) {
                 port.public_addresses = public_addresses(record).into_iter().map(IpAddr::from).collect();
@@ -342,11 +342,16 @@ impl<'a> HostPort<'a> {
             Some(Verdict { permitted, layer, reason: format!("rule `{}` of {whose} {does} it {side} {host}", rule.id) })
         };
         by(&self.site.policy_overrides, Layer::Overrides, "the site's overrides").or_else(|| {
-            let PortGroup { group, for_site_image, .. } = self.group.as_ref()?;
+            let own @ PortGroup { group, for_site_image, .. } = self.group.as_ref()?;
             let whose = format!("security group `{}` of tenant `{}`", group.name, group.tenant);
             let is_tracked = packet.protocol.has_ports() || packet.protocol == Protocol::icmp(packet.source.is_ipv6());
             let otherwise = || {
-                if is_reply && group.stateful_egress && is_tracked {
+                if own.is_of_release() {
+                    deny(
+                        Layer::Group,
+                        format!("the instance on {host} is deleted, so only the site's services are open"),
+                    )
+                } else if is_reply && group.stateful_egress && is_tracked {
                     permit(Layer::Group, format!("{whose} is stateful"))
                 } else {
                     deny(Layer::Group, format!("no rule of {whose} permits it {side} {host}"))

@@ -137,7 +137,7 @@ impl<'a> NetworkSizes<'a> {
         };
         Some(Port {
             walls: walls.into(),
-            group: PortGroup::of(site, instance, vpc, self.groups, Some(SiteImage::Reprovisioning)),
+            group: PortGroup::of(site, instance, (vpc, &[]), self.groups, Some(SiteImage::Reprovisioning)),
             profile,
             ipv6_link: host_sides(vpc, interface).iter().find(|side| side.address.is_ipv6()).map(|side| side.prefix),
             is_admin: false,

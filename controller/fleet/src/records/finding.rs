@@ -126,6 +126,12 @@ impl FindingId {
     pub const PERIODIC_WORK_DUE: Self = Self("periodic_work.due");
     /// The host has an update slot for periodic work. The value is the number of the state's version at the grant.
     pub const PERIODIC_WORK_SLOT: Self = Self("periodic_work.slot");
+    /// An operator has turned the host off, and it has to stay so.
+    pub const OFF_BY_OPERATOR: Self = Self("power.off_by_operator");
+    /// The tenant has stopped the host's instance.
+    pub const OFF_BY_TENANT: Self = Self("power.off_by_tenant");
+    /// The host's power is read with its sensors, or was until this finding's time.
+    pub const POWER_WATCH: Self = Self("power.watch");
     /// A site's order was withdrawn while a service had it. The value is the end of that lease, in microseconds.
     pub const WITHDRAWN_LEASE: Self = Self("work.withdrawn_lease");
     /// A rollout has reached the host, and how its DPUs were before.

@@ -83,6 +83,9 @@ impl Outcome {
     /// The `gate` of a free host whose periodic work waits for its turn.
     pub const PERIODIC_WORK_GATE: &'static str = "turn:periodic_work";
 
+    /// The `gate` of a host whose rules do not run, because its power is being switched or it has to stay off.
+    pub const POWER_GATE: &'static str = "site:power";
+
     /// The `gate` of a host of which an interlock holds an action back.
     #[must_use]
     pub fn interlock_gate(interlock: &str, action: &str) -> String {

@@ -89,6 +89,8 @@ impl Vendor {
             _ if !is_executed => {}
             POWER_CYCLE if skips && was_off => {}
             "ForceOff" | "GracefulShutdown" => self.turn_off(),
+            // This is a guess: the system follows a short press of the button at once.
+            "PushPowerButton" if !was_off => self.turn_off(),
             _ => self.begin_boot(),
         }
         Ok(())

@@ -94,7 +94,11 @@ impl Plan {
             instance_id,
             tenant,
         };
-        let HostRequest { kind, withdraw, arguments, .. } = request;
+        let HostRequest { kind, withdraw, mut arguments, .. } = request;
+        // Work on many hosts starts none that is off on purpose. A controller that shows no power refuses the argument.
+        if kind == fleet::RequestKind::Maintenance.to_string() && hosts.iter().any(|host| !host.power.is_empty()) {
+            arguments.entry(app::power::IN_BULK.to_owned()).or_insert_with(|| "true".to_owned());
+        }
         let (arguments, hosts) = (arguments.into_iter().collect(), hosts.into_iter().map(planned).collect());
         Ok(Self { kind, withdraw, arguments, selector, hosts, is_from_file: false, verb: None })
     }

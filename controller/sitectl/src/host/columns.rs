@@ -22,6 +22,7 @@ pub(crate) enum Column {
     State,
     Since,
     Entered,
+    Power,
     Dpus,
     Instance,
     Tenant,
@@ -41,6 +42,7 @@ impl Column {
             Self::State => "STATE",
             Self::Since => "SINCE",
             Self::Entered => "ENTERED",
+            Self::Power => "POWER",
             Self::Dpus => "DPUS",
             Self::Instance => "INSTANCE",
             Self::Tenant => "TENANT",
@@ -72,6 +74,7 @@ impl Column {
             Self::Name => host.name.clone(),
             Self::State => host.state.clone(),
             Self::Since | Self::Entered => host.state_since.clone(),
+            Self::Power => host.power.clone(),
             Self::Dpus => format!("{}/{}", host.dpus_ready, host.dpus),
             Self::Instance => host.instance_id.clone(),
             Self::Tenant => host.tenant.clone(),
@@ -106,8 +109,8 @@ fn requests(host: &HostSummary, time: impl Fn(&PendingRequest) -> String) -> Str
 
 /// The columns of a plain list. Where the reason would have no room, others give way.
 pub(super) fn usual(hosts: &[HostSummary], width: Option<u16>, now: SystemTime) -> Vec<Column> {
-    use Column::{Dpus, Instance, Name, Reason, Requests, Since, State};
-    let mut columns = vec![Name, State, Since, Dpus, Instance];
+    use Column::{Dpus, Instance, Name, Power, Reason, Requests, Since, State};
+    let mut columns = vec![Name, State, Since, Dpus, Instance, Power];
     if hosts.iter().any(|host| !host.requests.is_empty()) {
         columns.push(Requests);
     }
@@ -116,7 +119,13 @@ pub(super) fn usual(hosts: &[HostSummary], width: Option<u16>, now: SystemTime) 
             let cells = hosts.iter().map(|host| column.cell(host, now).chars().count());
             cells.fold(column.header().len(), usize::max) + usize::from(GAP)
         };
-        for spare in [Instance, Dpus, Requests, Since] {
+        let are_all_on = hosts.iter().all(|host| ["", "on"].contains(&host.power.as_str()));
+        let spares = if are_all_on {
+            [Power, Instance, Dpus, Requests, Since]
+        } else {
+            [Instance, Dpus, Requests, Since, Power]
+        };
+        for spare in spares {
             if columns.iter().map(needs).sum::<usize>() + usize::from(NARROWEST_TEXT) > usize::from(width) {
                 columns.retain(|column| *column != spare);
             }

@@ -41,6 +41,7 @@ pub(super) fn harm(request: &HostRequest) -> Option<Harm> {
             "power_off" | "power_cycle" | "bmc_reset" if argument("risk_damage") == Some("true") => {
                 "interrupts the host or its BMC even while firmware is written, which can leave it unable to start"
             }
+            "power_off" if argument(app::power::GRACE_PERIOD).is_some() => "shuts the host down, and turns it off",
             "power_off" => "turns the host off without a shutdown",
             "power_cycle" => "turns the host off and on without a shutdown",
             "bmc_reset" if is_approved => "restarts the BMC, which can interrupt a tenant",

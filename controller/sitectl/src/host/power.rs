@@ -1,6 +1,6 @@
-//! `sitectl host power` and `reboot` request a power operation, and wait until the rules have carried it out.
+//! `sitectl host power` and `reboot` request a power operation, and wait until it has been carried out.
 
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
 use clap::ValueEnum as _;
 use proto::site::{HostRef, HostRequest, HostSummary};
@@ -9,8 +9,10 @@ use super::{bulk::Plan, harm::harm, request::confirm_and_request, several::Sever
 use crate::{
     connect::Controller,
     failure::Failure,
+    graceful::Graceful,
     instance::Consent,
-    output::{Format, instant},
+    output::{Format, ago, instant},
+    terminal,
 };
 
 /// The request that has the operation.
@@ -23,7 +25,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(250);
 const EXAMPLES: &str = "\
 Examples:
   sitectl host power host-3 cycle
-  sitectl host power --rack r2 off
+  sitectl host power --rack r2 off --graceful --force
   sitectl host power host-1 cycle --force --reason 'the tenant asked for it'";
 
 const USAGE: &str = "\
@@ -35,12 +37,14 @@ sitectl host power [OPTIONS] <HOST> <OPERATION>
 pub(crate) struct PowerArgs {
     /// Machine id or name; left out with --rack or --selector
     host: Option<String>,
-    /// What to do; the operating system is not shut down first
+    /// What to do; the operating system is not shut down first, except by `off --graceful`
     #[arg(conflicts_with = "several")]
     operation: Option<Operation>,
     /// Withdraws the operation that is not done yet
-    #[arg(long, conflicts_with_all = ["operation", "force", "risk_damage"])]
+    #[arg(long, conflicts_with_all = ["operation", "force", "risk_damage", "graceful"])]
     withdraw: bool,
+    #[command(flatten)]
+    graceful: Graceful,
     #[command(flatten)]
     options: Options,
 }
@@ -73,9 +77,9 @@ struct Options {
 
 #[derive(Debug, Clone, Copy, clap::ValueEnum)]
 enum Operation {
-    /// Turns the host on
+    /// Turns the host on; after `off`, an instance that its tenant has stopped stays off
     On,
-    /// Turns the host off
+    /// Turns the host off, until an operator turns it on
     Off,
     /// Turns the host off and on again
     Cycle,
@@ -109,18 +113,23 @@ impl PowerArgs {
             return self.options.withdraw(self.host.unwrap_or_default(), controller, format).await;
         }
         let first = self.host.ok_or_else(usage)?;
-        if is_for_several {
-            // Without a host, the operation is the first argument.
-            let operation = Operation::from_str(&first, false).map_err(|_| usage())?;
-            return self.options.request(String::new(), operation, controller, format).await;
+        // Without a host, the operation is the first argument.
+        let (host, operation) = if is_for_several {
+            (String::new(), Operation::from_str(&first, false).map_err(|_| usage())?)
+        } else {
+            (first, self.operation.ok_or_else(usage)?)
+        };
+        let grace_seconds = self.graceful.seconds();
+        if grace_seconds.is_some() && !matches!(operation, Operation::Off) {
+            return Err(Failure::Usage("--graceful is only for `off`".to_owned()));
         }
-        self.options.request(first, self.operation.ok_or_else(usage)?, controller, format).await
+        self.options.request(host, operation, grace_seconds, controller, format).await
     }
 }
 
 impl RebootArgs {
     pub(super) async fn run(self, controller: Controller, format: Format) -> Result<String, Failure> {
-        self.options.request(self.host.unwrap_or_default(), Operation::Cycle, controller, format).await
+        self.options.request(self.host.unwrap_or_default(), Operation::Cycle, None, controller, format).await
     }
 }
 
@@ -141,17 +150,21 @@ impl Options {
         &self,
         name: String,
         operation: Operation,
+        grace_seconds: Option<u32>,
         mut controller: Controller,
         format: Format,
     ) -> Result<String, Failure> {
         let failure = controller.failure();
+        let turns_on = matches!(operation, Operation::On | Operation::Cycle);
         let operation = operation.name();
+        let grace_text = grace_seconds.map(|seconds| seconds.to_string());
         let approved = if self.force { "true" } else { "false" };
         let mut arguments = vec![("operation", operation), ("immediate", "true"), ("approved", approved)];
         // A controller of an earlier release refuses the argument, whatever its value is.
         if self.risk_damage {
             arguments.push(("risk_damage", "true"));
         }
+        arguments.extend(grace_text.as_deref().map(|seconds| (app::power::GRACE_PERIOD, seconds)));
         let arguments = arguments.into_iter().map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
         let request = HostRequest { host: name.clone(), kind: KIND.to_owned(), withdraw: false, arguments };
         if let Some(selector) = self.several.selector() {
@@ -163,24 +176,41 @@ impl Options {
             None => controller.site.request_host(request).await.map(|_| name.clone()).map_err(failure)?,
         };
         if !self.no_wait {
-            Self::wait(&mut controller, &host, operation).await?;
+            let limit = TIME_LIMIT + Duration::from_secs(grace_seconds.unwrap_or_default().into());
+            let after = Self::wait(&mut controller, &host, operation, limit).await?;
+            if turns_on && after.wanted_off_by == "tenant" {
+                terminal::warn(&format!(
+                    "{name} stays off, because its tenant has stopped it: `sitectl instance start` starts it"
+                ));
+            } else if operation == Operation::Off.name() && after.power == "on" {
+                return Err(Failure::Refused(format!(
+                    "the BMC has accepted the command, but still shows {name} as on"
+                )));
+            }
         }
         let status = if self.no_wait { "requested" } else { "done" };
         let answer = serde_json::json!({"host": name, "operation": operation, "status": status});
         format.answer(&answer, |_| format!("{operation} {status} for {name}"))
     }
 
-    /// Until the request has ended. Fails as soon as the host has an error that it did not have before.
-    async fn wait(controller: &mut Controller, id_or_name: &str, operation: &str) -> Result<(), Failure> {
-        let (failure, deadline) = (controller.failure(), tokio::time::Instant::now() + TIME_LIMIT);
+    /// Returns the host once the request has ended. Fails as soon as the host has an error that it did not have before.
+    async fn wait(
+        controller: &mut Controller,
+        id_or_name: &str,
+        operation: &str,
+        limit: Duration,
+    ) -> Result<HostSummary, Failure> {
+        let failure = controller.failure();
+        let deadline = tokio::time::Instant::now() + limit;
         let mut first: Option<HostSummary> = None;
         loop {
             let detail = controller.site.get_host(HostRef { host: id_or_name.to_owned() }).await.map_err(&failure)?;
             let host = detail.into_inner().summary.unwrap_or_default();
-            let Some(pending) = host.requests.iter().find(|request| request.kind == KIND) else { return Ok(()) };
+            let Some(pending) = host.requests.iter().find(|request| request.kind == KIND) else { return Ok(host) };
             let is_new = |first: &HostSummary| (&first.state_since, &first.reason) != (&host.state_since, &host.reason);
-            let is_stuck = ["error", "needs_operator"].contains(&host.trouble.as_str()) && !host.reason.is_empty();
             let has_moved = instant(&host.state_since) > instant(&pending.since);
+            let is_stuck =
+                (host.outcome == "error" || (host.trouble == "needs_operator" && has_moved)) && !host.reason.is_empty();
             if (is_stuck && (has_moved || first.as_ref().is_some_and(is_new)))
                 || tokio::time::Instant::now() >= deadline
             {
@@ -192,5 +222,18 @@ impl Options {
             first.get_or_insert(host);
             tokio::time::sleep(POLL_INTERVAL).await;
         }
+    }
+}
+
+/// Describes a host's power, with its last reading if that is old, and with who wants it off.
+pub(super) fn in_words(host: &HostSummary, now: SystemTime) -> String {
+    let mut words = host.power.clone();
+    if host.power == "unknown" && !host.last_power.is_empty() {
+        words += &format!(" (last read as {}, {})", host.last_power, ago(&host.last_power_at, now));
+    }
+    match host.wanted_off_by.as_str() {
+        "operator" => words + "; an operator has turned it off",
+        "tenant" => words + "; its tenant has stopped it",
+        _ => words,
     }
 }

@@ -4,6 +4,7 @@ use std::time::{Duration, Instant};
 
 use proto::tenants::{
     ListServersRequest, ReinstallServerRequest, ReturnBrokenServerRequest, Server, ServerRef, ServerSystem,
+    ShutDownServerRequest,
 };
 
 use super::os::{OsArgs, System};
@@ -11,6 +12,7 @@ use crate::{
     connect::{Controller, all_pages, heeded_except},
     events::seconds,
     failure::Failure,
+    graceful::Graceful,
     output::{Format, span},
     question::{Consent, ask},
     terminal::LiveLine,
@@ -88,13 +90,22 @@ impl Batch {
     pub(crate) async fn stop(
         mut self,
         controller: &mut Controller,
+        graceful: Graceful,
         consent: Consent,
         wait: Wait,
     ) -> Result<Vec<Server>, Failure> {
         self.leave_out_released();
-        self.confirm(controller, consent, "cuts the power of", "").await?;
+        let grace_period_seconds = graceful.seconds();
+        let does = if grace_period_seconds.is_some() { "shuts down" } else { "cuts the power of" };
+        self.confirm(controller, consent, does, "").await?;
         for server in &mut self.servers {
-            *server = controller.site.stop_server(reference(server)).await.map_err(controller.failure())?.into_inner();
+            let answer = if grace_period_seconds.is_some() {
+                let ServerRef { server, tenant } = reference(server);
+                controller.site.shut_down_server(ShutDownServerRequest { server, tenant, grace_period_seconds }).await
+            } else {
+                controller.site.stop_server(reference(server)).await
+            };
+            *server = answer.map_err(controller.failure())?.into_inner();
         }
         wait.until(controller, self.servers, "stopped").await
     }

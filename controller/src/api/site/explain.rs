@@ -44,16 +44,26 @@ impl SiteService {
         if answer.held.is_some() {
             (answer.outcome, answer.reason) = ("error".to_owned(), stored.clone());
         }
-        // Likewise, only the stored outcome says that periodic work waits for its turn.
-        if record.life.outcome.gate == fleet::Outcome::PERIODIC_WORK_GATE {
-            let is_overdue = record.life.outcome.kind == fleet::OutcomeKind::Error;
-            answer.outcome = if is_overdue { "error" } else { "wait" }.to_owned();
+        // Likewise, only the stored outcome says that periodic work waits for its turn, or that the host has to be off.
+        let is_about_power = record.life.outcome.gate == fleet::Outcome::POWER_GATE;
+        if is_about_power || record.life.outcome.gate == fleet::Outcome::PERIODIC_WORK_GATE {
+            let is_error = record.life.outcome.kind == fleet::OutcomeKind::Error;
+            answer.outcome = if is_error { "error" } else { "wait" }.to_owned();
             answer.reason.clone_from(stored);
         }
         // The rules do not run for a host with an unreadable finding, so none of their arms was taken.
         if answer.held.as_ref().is_some_and(|held| held.action == proto::ALL_DECISIONS) {
             answer.arms.clear();
             answer.next_state.clear();
+        }
+        if is_about_power {
+            answer = site::Explanation {
+                arms: Vec::new(),
+                facts: Vec::new(),
+                next_state: String::new(),
+                gate: String::new(),
+                ..answer
+            };
         }
         if let Some(boots) =
             answer.boots.as_mut().filter(|_| rules.declares_boots() && self.ops.boots_disk_instead(&record))

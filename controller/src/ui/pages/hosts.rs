@@ -30,7 +30,7 @@ const COLUMNS: Columns = &["name", "state", "entered", "rack", "tenant", "type"]
 
 #[derive(Serialize)]
 pub(super) struct ListedHost {
-    #[serde(flatten)]
+    #[serde(flatten, serialize_with = "without_power")]
     host: HostSummary,
     /// This is `None` until the host has reported an inventory.
     gpus: Option<u32>,
@@ -38,6 +38,15 @@ pub(super) struct ListedHost {
     power: Power,
     #[serde(skip)]
     is_planned: bool,
+}
+
+/// The page has a key `power` of its own.
+fn without_power<S: serde::Serializer>(host: &HostSummary, serializer: S) -> Result<S::Ok, S::Error> {
+    let mut fields = serde_json::to_value(host).map_err(serde::ser::Error::custom)?;
+    if let Some(fields) = fields.as_object_mut() {
+        fields.remove("power");
+    }
+    fields.serialize(serializer)
 }
 
 #[derive(Serialize)]

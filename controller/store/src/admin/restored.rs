@@ -46,11 +46,9 @@ impl Tx {
         self.put_site_note(RESTORED, &now.micros().to_string()).await?;
         let removed = sqlx::query("DELETE FROM enrolment_tokens").execute(&mut *self.inner).await;
         removed.map_err(failed("removing enrolment tokens"))?;
-        let query = sqlx::query("SELECT machine_id FROM findings WHERE name = $1").bind(FindingId::BOOT_TOKEN.name());
-        for row in query.fetch_all(&mut *self.inner).await.map_err(failed("reading the tokens of discovery images"))? {
-            let host: MachineId = Row(&row).parsed("machine_id")?;
-            self.remove_finding(&host, FindingId::BOOT_TOKEN).await?;
-        }
+        self.remove_from_all_hosts(FindingId::BOOT_TOKEN).await?;
+        // A paused site reads no sensors, so nothing keeps the backup's readings of the power current.
+        self.remove_from_all_hosts(FindingId::POWER_WATCH).await?;
         self.fail_restored_installations(now).await?;
         self.drop_restored_requests().await?;
         self.withdraw_restored_approvals().await?;
@@ -60,6 +58,15 @@ impl Tx {
         let newest = self.instances().await?.iter().map(|instance| instance.desired_instance_version.micros()).max();
         self.put_site_note(NEWEST_OF_INSTANCES, &newest.unwrap_or_default().to_string()).await?;
         self.put_site_note(LAST_RESTORE, &now.micros().to_string()).await
+    }
+
+    async fn remove_from_all_hosts(&mut self, finding: FindingId) -> Result<()> {
+        let query = sqlx::query("SELECT machine_id FROM findings WHERE name = $1").bind(finding.name());
+        for row in query.fetch_all(&mut *self.inner).await.map_err(failed("reading which hosts have a finding"))? {
+            let host: MachineId = Row(&row).parsed("machine_id")?;
+            self.remove_finding(&host, finding).await?;
+        }
+        Ok(())
     }
 
     /// Notes the time of the backup's newest report. A report from a clock that was ahead is first dated `now`, because

@@ -53,7 +53,10 @@ async fn a_hasty_pack_is_held_at_the_hand_over_the_admin_network_and_the_way_out
 async fn no_rule_opens_a_tenants_host_or_undoes_a_request_but_a_declared_one_interrupts() {
     let site = ManagedSite::start(1, "Ready").await;
     rent(&site, 1).await;
-    site.request("maintenance", &[("operation", "power_off"), ("approved", "true")]).await.unwrap();
+    // No rule runs on a host that somebody wants off, so here a rule has turned it off.
+    site.bmc(1).turn_off();
+    let command = fleet::Finding::new(rules::Bmc::last_power_request, "off", types::Timestamp::now());
+    site.write(async |tx| tx.put_finding(&host(1), &command).await.unwrap()).await;
     site.request("host_reprovision", &[]).await.unwrap();
     settle(&site, 1).await;
     let held = ["redfish.disable_lockdown", "redfish.power_on", "db.clear_host_reprovision_request"];

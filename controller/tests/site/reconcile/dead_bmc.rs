@@ -84,7 +84,7 @@ async fn a_busy_bmc_only_delays_maintenance() {
     site.bmc(1).set_faults(|faults| faults.refuse_resets = 2);
     site.request("maintenance", &[("operation", "power_off")]).await.unwrap();
     site.until(1, "the end of maintenance", |record| record.requests.is_empty()).await;
-    assert_eq!(site.path(1).await, ["Maintenance", "Ready"]);
+    assert_eq!(site.state(1).await, "Ready");
     assert_eq!(site.bmc(1).resets(), ["ForceOff"]);
     running.stop().await;
 }
@@ -93,7 +93,7 @@ async fn a_busy_bmc_only_delays_maintenance() {
 async fn a_host_goes_where_the_arm_says_when_its_action_fails() {
     for (is_down, told) in [(true, "503"), (false, "does not support reset type ForceOff")] {
         let site = ManagedSite::of_vendor("hpe", false, "Ready").await;
-        site.request("maintenance", &[("operation", "power_off")]).await.unwrap();
+        site.request("maintenance", &[("operation", "power_cycle")]).await.unwrap();
         site.put_in_state(&host(1), "Maintenance").await;
         if is_down {
             site.vendor().set_faults(|faults| faults.down = true);
@@ -101,7 +101,7 @@ async fn a_host_goes_where_the_arm_says_when_its_action_fails() {
             let (version, none) = (site.record(1).await.life.version, serde_json::json!({}));
             let first = Timestamp::now().before(Duration::from_secs(600));
             site.write(async |tx| {
-                tx.intend_action(&host(1), version, "redfish.power_off", "", &none, first).await.unwrap()
+                tx.intend_action(&host(1), version, "redfish.ac_power_cycle", "", &none, first).await.unwrap()
             })
             .await;
         } else {
@@ -114,7 +114,7 @@ async fn a_host_goes_where_the_arm_says_when_its_action_fails() {
         assert_eq!(site.record(1).await.requests.len(), 1);
         assert_eq!(site.path(1).await, ["Maintenance", "Failed"]);
         let why = site.why_it_went("Failed").await;
-        assert!(why.contains("redfish.power_off failed: ") && why.contains(told), "{why}");
+        assert!(why.contains("redfish.ac_power_cycle failed: ") && why.contains(told), "{why}");
         running.stop().await;
     }
 }

@@ -23,7 +23,7 @@ const OF_TENANTS: &str = "AttachPublicAddress CreatePublicAddress DeletePublicAd
     ListTenants ListUsage ListVpcs ListWipes OpenInstanceConsole PeerVpcs PutImage PutSecurityGroup PutSshKey \
     ReadInstanceConsoleLog ReleaseInstance StartServer StopServer UpdateIBPartition UpdateInstanceConfig UpdateSecurityGroup \
     UpdateServer Version WriteConsole \
-    ReinstallServer RestartServer ReturnBrokenServer \
+    ReinstallServer RestartServer ReturnBrokenServer ShutDownServer \
     CreateSegment DeleteSegment UpdateVpc \
     CreateApiToken GetImage GetSshKey ListApiTokens RevokeApiToken";
 

@@ -37,6 +37,12 @@ area! {
             cleaning_due: bool,
             /// It was not taken over, and has neither been cleaned nor become `Ready` without the boot service.
             is_new: bool,
+            /// An operator has turned the host off, and no operator has turned it on since. Its arms do not run meanwhile.
+            kept_off: bool,
+            /// The host is `kept_off`, but its BMC shows it as on.
+            came_on: bool,
+            /// Its BMC shows the host as off, although the controller has not turned it off.
+            went_off: bool,
         [Site]
             /// Managed SuperNICs are part of the host.
             supernics_managed: bool,

@@ -17,6 +17,8 @@ pub(crate) struct Orders {
     pub(crate) power: BTreeMap<usize, PowerOrder>,
     /// The indexes of the hosts that are off because an operator has asked for that.
     pub(crate) turned_off: BTreeSet<usize>,
+    /// Nothing but an operator or their power button may turn these hosts on. A restore can lose that.
+    pub(crate) kept_off: BTreeSet<usize>,
     /// The names of the hosts and racks that are out of service.
     pub(crate) cordoned: BTreeSet<String>,
 }

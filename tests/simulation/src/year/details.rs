@@ -89,6 +89,7 @@ fn has_cause_to_wait(site: &Site, server: &Server, shown: &Shown) -> bool {
     // A stop explains only that a server is off. It does not explain that the site never ends its work on the host.
     let awaits_start = server.is_stopped && shown.hosts[at].as_ref().is_some_and(|host| host.is_for("in_use"));
     awaits_start
+        || site.world.orders.turned_off.contains(&at)
         || is_silent
         || site.world.tenants.quarantined.contains(&at)
         || has_fabric_trouble(site, at)

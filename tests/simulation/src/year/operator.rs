@@ -7,6 +7,7 @@ use proto::site::{HostRef, site_server::Site as _};
 use tonic::Request;
 
 use super::{
+    hardware::KEPT_OFF,
     refusals::{Refusals, listen},
     shown::Shown,
     topics::TOPICS,
@@ -38,7 +39,8 @@ impl Operator {
         let mut former = std::mem::take(&mut self.0);
         for (at, host) in shown.hosts.iter().enumerate() {
             let Some(host) = host else { continue };
-            for name in host.summary.alerts.iter().chain(&host.summary.troubles) {
+            let kept_off = (host.summary.wanted_off_by == "operator").then(|| KEPT_OFF.to_owned());
+            for name in host.summary.alerts.iter().chain(&host.summary.troubles).chain(&kept_off) {
                 let key = (at, name.clone());
                 let mut alert = former.remove(&key).unwrap_or_default();
                 alert.waited += since_last;

@@ -187,12 +187,11 @@ async fn plant(life: &mut Life, check: Check) -> Result<&'static str> {
             "a step of the runbook of `TenantReportedIssue` is refused"
         }
         Check::TryAgain => {
-            // The rules never run, so the stop stays open and holds the start up. A stop that ends a restart is stored
-            // even though an earlier fault has turned the host off.
-            happen(life, r#"{"tenants": {"do": "restart", "tenant": "amber", "name": "web"}}"#).await?;
+            // The reconciler never runs, so the operator's order stays open and holds the stop up.
+            happen(life, r#"{"hardware": {"do": "power", "host": 1, "operation": "bmc_reset", "force": true}}"#)
+                .await?;
             happen(life, r#"{"tenants": {"do": "stop", "tenant": "amber", "name": "web"}}"#).await?;
-            happen(life, r#"{"tenants": {"do": "start", "tenant": "amber", "name": "web"}}"#).await?;
-            let deferred = life.refusals.deferred.pop().context("a start that has to wait")?;
+            let deferred = life.refusals.deferred.pop().context("a stop that has to wait")?;
             life.repeat(&deferred).await?;
             "is refused at rest"
         }

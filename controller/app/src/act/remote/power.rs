@@ -37,6 +37,8 @@ const DRAINS_LEFT: FactId = rules::Firmware::power_drains_left;
 pub enum PowerWork {
     /// Resets the host, or the DPUs that the action is for.
     Reset(ResetType),
+    /// Asks the host's system to shut down. It can ignore that, so nothing is noted about its power.
+    ShutDown,
     /// Restarts the DPUs that the action is for; all of them if it names none.
     RestartDpus,
     /// The next step of: off, BMC reset, on.
@@ -67,6 +69,10 @@ impl PowerWork {
                 power_findings(record, target, ResetType::PowerCycle)
             }
             Self::Reset(reset) => self::reset(bmc, record, target, reset).await?,
+            Self::ShutDown => {
+                bmc.reset(target.bmc, ResetType::GracefulShutdown).await?;
+                Vec::new()
+            }
             Self::RestartDpus => self::reset(bmc, record, target, ResetType::ForceRestart).await?,
             Self::CycleWithBmc => cycle_with_bmc(bmc, record, target).await?,
             Self::Drain => drain(bmc, record, target).await?,

@@ -12,6 +12,7 @@ pub(super) mod health_report;
 pub(super) mod history;
 pub(super) mod interlocks;
 pub(super) mod inventory;
+mod power;
 mod quarantine;
 pub(super) mod request;
 mod request_refusal;

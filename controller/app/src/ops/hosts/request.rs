@@ -7,11 +7,11 @@ use types::Timestamp;
 
 use super::{
     arguments::{check_arguments, signature_of},
+    power::complete_power_request,
     request_refusal::refusal,
 };
 use crate::{
     facts,
-    findings::OPERATOR_STOP,
     ops::{
         caller::{Caller, Permission},
         context::Operations,
@@ -57,6 +57,9 @@ impl Operations {
             if asked.kind == RequestKind::MachineValidation {
                 self.note_validation_request(&mut tx, &record, &asked).await?;
             }
+            if asked.kind == RequestKind::Maintenance {
+                asked = complete_power_request(&mut tx, caller, &record, asked).await?;
+            }
             // An update that is requested again keeps its slot.
             if let Some(slot) = record.request(asked.kind).and_then(UpdateSlot::of) {
                 asked = slot.note_in(asked);
@@ -84,9 +87,10 @@ impl Operations {
 async fn note_interruption(tx: &mut Tx, record: &HostRecord, asked: &Request) -> Result<(), OpError> {
     let Some(instance) = &record.instance else { return Ok(()) };
     let now = Timestamp::now();
+    let leaves_off = crate::power::Order::read(record, asked).is_some_and(|order| order.keeps_stopped(record));
     let what = match (asked.kind, asked.argument("operation")) {
+        (RequestKind::Maintenance, _) if leaves_off => return Ok(()),
         (RequestKind::Maintenance, Some("power_off")) => {
-            tx.put_finding(&record.host.id, &OPERATOR_STOP.finding(&instance.id, now)).await?;
             end_for_stop(tx, instance).await?;
             "stop"
         }

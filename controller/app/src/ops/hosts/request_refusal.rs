@@ -3,6 +3,7 @@
 use fleet::{HostRecord, Request, RequestKind};
 use rules::{Decision, Purpose, RuleSet};
 
+use super::power::power_refusal;
 use crate::{facts, rule_packs::RuleQueries};
 
 /// The action by which rules end a request.
@@ -11,6 +12,10 @@ const CLEAR_REQUEST: &str = "db.clear_request";
 pub(in crate::ops) fn refusal(queries: &RuleQueries, record: &HostRecord, asked: &Request) -> Option<String> {
     if asked.kind == RequestKind::ForceDelete {
         return None;
+    }
+    // The controller carries these out itself.
+    if asked.kind == RequestKind::Maintenance && asked.argument("immediate") == Some("true") {
+        return of_kind(queries, record, asked);
     }
     of_kind(queries, record, asked).or_else(|| {
         let (state, kind) = (&record.life.state, asked.kind);
@@ -57,7 +62,7 @@ fn of_kind(queries: &RuleQueries, record: &HostRecord, asked: &Request) -> Optio
         RequestKind::BomValidation => (switches.bom_validation.known() != Some(&true)
             && depends_on("site.bom_validation"))
         .then(|| turned_off("bom_validation")),
-        RequestKind::Maintenance => maintenance(queries, &rules, record, asked),
+        RequestKind::Maintenance => power_refusal(queries, record, asked),
         RequestKind::ForceDelete | RequestKind::HostReprovision | RequestKind::BootConfiguration => None,
     }
 }
@@ -136,69 +141,4 @@ fn options_for_unknown_macs(record: &HostRecord) -> Vec<String> {
         }
     }
     options
-}
-
-/// A power operation on a tenant's host happens now or not at all: later it would surprise somebody.
-fn maintenance(queries: &RuleQueries, rules: &RuleSet, record: &HostRecord, asked: &Request) -> Option<String> {
-    let state = &record.life.state;
-    let is_immediate = asked.argument("immediate") == Some("true");
-    let fact = match &record.instance {
-        Some(instance) if !asked.is_approved() => {
-            return Some(format!(
-                "has an instance of {}, which this can interrupt: confirm with `sitectl host power {} … --force` \
-                 (the argument `approved=true`)",
-                instance.tenant, record.host.name
-            ));
-        }
-        Some(_) => "requests.maintenance_approved",
-        None if is_immediate => "requests.maintenance",
-        None => return None,
-    };
-    if is_immediate && rules.state_reads(state, rules::Requests::maintenance_immediate.name()) {
-        // It replaces an open request, so that a power-off never waits for an operation that keeps failing.
-        return risk_of_damage(queries, record, asked);
-    }
-    if !rules.own_arms_read(state, fact) {
-        return Some(no_power_in_state(rules, record, fact));
-    }
-    // In any other state, an open request has failed or was kept for later.
-    if record.instance.is_none() && !rules.is_for(Purpose::PowerOperation, state) {
-        return None;
-    }
-    let running = record.request(asked.kind);
-    let other = running.filter(|running| record.instance.is_none() || running.is_approved())?.argument("operation")?;
-    (Some(other) != asked.argument("operation"))
-        .then(|| format!("has not finished `{other}`: wait for that, or withdraw the request `maintenance`"))
-}
-
-/// The rules say where a power operation can do damage: there, their decision depends on the operator's word.
-fn risk_of_damage(queries: &RuleQueries, record: &HostRecord, asked: &Request) -> Option<String> {
-    let mut confirmed = asked.clone();
-    confirmed.arguments.insert(facts::RISK_DAMAGE.to_owned(), "true".to_owned());
-    if queries.decision_with(record, asked) == queries.decision_with(record, &confirmed) {
-        return None;
-    }
-    Some(format!(
-        "is in {}, where firmware or a DPU's system may be being written. An interruption can leave the machine unable \
-         to start: wait, or add `--risk-damage` (the argument `{}=true`)",
-        record.life.state,
-        facts::RISK_DAMAGE
-    ))
-}
-
-fn no_power_in_state(rules: &RuleSet, record: &HostRecord, fact: &str) -> String {
-    let state = &record.life.state;
-    let immediate = rules::Requests::maintenance_immediate.name();
-    let instead = if rules.state_reads(state, immediate) {
-        "Add the argument `immediate=true`".to_owned()
-    } else if rules.states().any(|other| rules.state_reads(other, immediate)) {
-        "Wait until it has left that state".to_owned()
-    } else {
-        let states = rules.states().filter(|other| rules.own_arms_read(other, fact));
-        let waits: String = states.map(|other| format!(", or wait until it is in {other}")).collect();
-        format!("Update the rules with `sitectl rules upgrade`{waits}")
-    };
-    let url = &record.host.bmc.url;
-    let bmc = if url.is_empty() { String::new() } else { format!(", or use its BMC at {url}") };
-    format!("is in {state}, where the rules take no power request. {instead}{bmc}")
 }

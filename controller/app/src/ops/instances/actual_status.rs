@@ -10,10 +10,13 @@
 
 use fleet::{HostRecord, Instance, InstanceInterface, RequestKind, network::public_addresses};
 use proto::forge::{InstanceActualStatus, TenantState};
-use rules::{Purpose, RuleSet};
+use rules::RuleSet;
 use types::Timestamp;
 
-use crate::status::{conditions::Condition, power::Power};
+use crate::{
+    power::is_off,
+    status::{conditions::Condition, power::Power},
+};
 
 /// An instance has one of these states. They belong to the API, and are not the states of the rules.
 pub(in crate::ops) const STATES: [&str; 10] = [
@@ -43,16 +46,19 @@ pub(super) fn actual_status(
     if matches!(state, TenantState::Ready | TenantState::Configuring) && awaits_reinstallation {
         state = TenantState::Provisioning;
     }
-    let is_impeded = power != Power::On || conditions.iter().any(|condition| condition.prevents_readiness());
+    // A BMC that does not answer is no reason to doubt a host whose DPUs report.
+    let may_run = power == Power::On || (power == Power::Unknown && !is_off(record));
+    let is_impeded = !may_run || conditions.iter().any(|condition| condition.prevents_readiness());
     if state == TenantState::Ready && is_impeded {
         state = TenantState::Configuring;
     }
     // A host that is off while the site works on it is not `stopped`, nor is one that it is about to start.
-    let is_at_rest =
-        rules.is_for(Purpose::InUse, &record.life.state) && state != TenantState::Terminating && !awaits_reinstallation;
+    let is_at_rest = (conditions.contains(&Condition::Off) && !awaits_reinstallation)
+        || conditions.contains(&Condition::TurnedOffByOperator);
+    let is_stopped = power == Power::Off && is_at_rest && state != TenantState::Terminating;
     let addresses = instance.interfaces.iter().flat_map(InstanceInterface::addresses);
     InstanceActualStatus {
-        state: if power == Power::Off && is_at_rest { "stopped".to_owned() } else { state_name(state) },
+        state: if is_stopped { "stopped".to_owned() } else { state_name(state) },
         power: power.name().to_owned(),
         conditions: conditions.iter().map(|condition| condition.name().to_owned()).collect(),
         addresses: addresses.map(|address| address.to_string()).collect(),

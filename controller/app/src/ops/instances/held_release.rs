@@ -8,6 +8,7 @@ use types::{HealthAlert, Timestamp};
 
 use crate::{
     facts,
+    power::Owner,
     rule_packs::RuleQueries,
     status::dpu_health::{silence_limit, silent_dpus},
 };
@@ -31,6 +32,7 @@ pub(in crate::ops) fn is_stuck(record: &HostRecord, queries: &RuleQueries, now: 
     let rules = queries.rules_of(record);
     rules.state_kind(&record.life.state) == Some(StateKind::WaitsForOperator)
         || record.life.outcome.interlock().is_some()
+        || Owner::Operator.wants_off(record)
         || has_lasting_error(record, queries, now)
         || record.fenced_dpu().is_some()
         || facts::is_overdue(&queries.snapshot(record, now), &rules)

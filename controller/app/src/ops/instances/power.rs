@@ -20,6 +20,7 @@ use crate::{
         fields::{parse_instance_id, parse_machine_id},
         reason::Reason,
     },
+    power::{self, Order},
     status::dpu_health::silent_dpus,
 };
 
@@ -53,8 +54,9 @@ impl Operations {
         if request.apply_updates_on_reboot && self.approve_updates(&mut tx, &record, now).await? {
             causes.push("pending updates approved");
         }
-        // Each of the others restarts the host.
-        if causes.is_empty() {
+        // Each of the others restarts the host, but an update waits while it is off.
+        let is_stopped = power::is_off(&record) || Order::of(&record).is_some_and(|order| order.turns_off());
+        if causes.is_empty() || (is_stopped && !request.boot_with_custom_ipxe) {
             self.check_rules_restart(&record, &subject)?;
             tx.put_request(&instance.host, &asked(RequestKind::InstanceReboot)).await?;
             causes.push("restart requested");
@@ -99,6 +101,7 @@ impl Operations {
         if instance.deletion_requested_at.is_some() {
             return Err(refusal("is being deleted"));
         }
+        check_not_kept_off(record, subject)?;
         if Unreadable::first(record).is_some() {
             return Err(refusal(
                 "cannot be restarted until the site's operators have repaired the records of its host",
@@ -149,6 +152,17 @@ impl Operations {
         }
         Ok(request)
     }
+}
+
+/// Refuses to start a host that an operator has turned off. Tenants are not told the operator's reason.
+pub(in crate::ops) fn check_not_kept_off(record: &HostRecord, subject: &str) -> Result<(), OpError> {
+    if !power::is_kept_off(record) {
+        return Ok(());
+    }
+    let why = format!(
+        "{subject} cannot be started: the site's operators have turned its host off, and only they can turn it on"
+    );
+    Err(OpError::FailedPrecondition(why))
 }
 
 /// Returns a caller's request for a host, without arguments.

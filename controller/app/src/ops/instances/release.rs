@@ -2,8 +2,8 @@
 //!
 //! # Invariant
 //!
-//! A release frees nothing that a DPU or the fabric may still use. It ends the bill, and marks the instance. Neither a
-//! pause of the site nor a full disk refuses it.
+//! A release frees nothing that a DPU or the fabric may still use. It ends the bill and the instance's traffic.
+//! Neither a pause of the site nor a full disk refuses it.
 //!
 //! # The failure that it prevents
 //!
@@ -29,16 +29,13 @@ use super::{
     reported_issue::{Reporter, issue_report},
     reserved_labels::check_unprotected,
 };
-use crate::{
-    network::shuts_out_site_image,
-    ops::{
-        caller::{Caller, Permission},
-        context::Operations,
-        detailed_error::{DetailedError, invalid_field},
-        disk_share::check_disk_share,
-        error::OpError,
-        fields::{check_description, parse_instance_id},
-    },
+use crate::ops::{
+    caller::{Caller, Permission},
+    context::Operations,
+    detailed_error::{DetailedError, invalid_field},
+    disk_share::check_disk_share,
+    error::OpError,
+    fields::{check_description, parse_instance_id},
 };
 
 impl Operations {
@@ -73,7 +70,7 @@ impl Operations {
         if instance.deletion_requested_at.is_none() {
             self.check_releasable(caller, &record, &instance)?;
             begin_release(&mut tx, caller, &record.host, &mut instance, now).await?;
-            end_for_release(&mut tx, &record, &instance).await?;
+            end_for_release(&mut tx, &record).await?;
         } else {
             if issue.is_some() {
                 // Unlike the release, its issue can be changed any number of times.
@@ -112,8 +109,9 @@ async fn begin_release(
     tx.note_usage_end(instance, now).await?;
     tx.store_instance(instance, instance.config_version, instance.desired_instance_version).await?;
     let had_public_addresses = Box::pin(tx.detach_public_addresses(instance)).await?;
-    // The DPUs now let the discovery image through, which can change what they have to run.
-    if had_public_addresses || shuts_out_site_image(tx, instance).await? {
+    // From now on, the DPUs let through only what the discovery image needs.
+    let is_connected = !host.use_admin_network && !instance.interfaces.is_empty();
+    if had_public_addresses || is_connected {
         let Host { id, desired_network_version, use_admin_network, quarantine, .. } = host;
         tx.set_host_network(id, *desired_network_version, *use_admin_network, quarantine.as_ref(), now).await?;
     }

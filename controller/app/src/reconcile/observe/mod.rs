@@ -50,6 +50,11 @@ impl Questions {
         self.0.is_empty()
     }
 
+    /// Returns the question that supplies the host's power.
+    pub(super) fn of_power() -> Self {
+        Self(BTreeSet::from([Question::HostSystem]))
+    }
+
     /// The questions that supply the facts that a decision read. A vendor that is known is not asked for again: it
     /// changes only with the BMC.
     pub(super) fn of(explained: &Explanation) -> Self {

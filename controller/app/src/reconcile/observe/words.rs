@@ -8,14 +8,7 @@ pub(super) fn answer(yes: bool) -> &'static str {
 }
 
 pub(super) fn power(power: PowerState) -> &'static str {
-    match power {
-        PowerState::On => rules::PowerState::On,
-        PowerState::Off => rules::PowerState::Off,
-        PowerState::PoweringOn => rules::PowerState::PoweringOn,
-        PowerState::PoweringOff => rules::PowerState::PoweringOff,
-        PowerState::Paused => rules::PowerState::Paused,
-    }
-    .as_str()
+    crate::power::power_word(power).as_str()
 }
 
 pub(super) fn secure_boot(read: SecureBoot) -> &'static str {

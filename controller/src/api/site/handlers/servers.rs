@@ -69,6 +69,14 @@ pub(super) async fn stop_server(
     reasoned(service.ops.set_server_power_detailed(&caller, &request, false).await)
 }
 
+pub(super) async fn shut_down_server(
+    service: &SiteService,
+    request: Request<tenants::ShutDownServerRequest>,
+) -> SiteResult<tenants::Server> {
+    let (caller, request) = service.split(request);
+    reasoned(service.ops.shut_down_server(&caller, request).await)
+}
+
 pub(super) async fn start_server(
     service: &SiteService,
     request: Request<tenants::ServerRef>,

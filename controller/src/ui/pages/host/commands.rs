@@ -8,7 +8,6 @@ use app::{
 use fleet::{AppliedReport, HELD_SOURCE, HostRecord};
 use maud::{Markup, html};
 use proto::site::{HostDetail, HostSummary};
-use rules::PowerRequest;
 
 use super::panel::{Condition, Panel};
 use crate::ui::command::Command;
@@ -27,6 +26,10 @@ pub(super) fn suggestions(record: &HostRecord, host: &HostSummary, detail: &Host
         return in_danger(record);
     }
     let mut all = Vec::new();
+    if host.power == "off" && host.wanted_off_by != "tenant" {
+        let words = if record.instance.is_some() { "on --force" } else { "on" };
+        all.push(of_host("host power").words(words).html("Turn it on, once you know why it is off"));
+    }
     if is_in_emergency(host) {
         all.push(Command::new("dpu list").option("host", name).html("See what its DPUs report"));
     }
@@ -58,8 +61,7 @@ fn in_danger(record: &HostRecord) -> Vec<Markup> {
         Some(_) => of_host("host power").words("off --force").html("Turn it off, which interrupts its tenant"),
         None => of_host("host power").words("off").html("Turn it off"),
     };
-    let last_command = record.finding(&record.host.id, rules::Bmc::last_power_request);
-    let is_turned_off = last_command.is_some_and(|command| command.value == PowerRequest::Off.as_str());
+    let is_turned_off = app::power::is_off(record);
     let mut all = if is_turned_off { Vec::new() } else { vec![power_off] };
     let reports = record.health.get(&record.host.id).map(Vec::as_slice).unwrap_or_default();
     if !removable_sources(reports).any(|source| source == CORDON_SOURCE) {

@@ -52,7 +52,12 @@ pub(crate) enum HardwareEvent {
         operation: Operation,
         #[serde(default)]
         force: bool,
+        /// A power-off first asks the system to shut down.
+        #[serde(default)]
+        graceful: bool,
     },
+    /// Somebody turns the host on at its power button.
+    PressButton { host: usize },
 }
 
 /// The words are those of the API.
@@ -88,6 +93,7 @@ impl HardwareEvent {
             | Self::Cordon { host, .. }
             | Self::Uncordon { host }
             | Self::Power { host, .. }
+            | Self::PressButton { host }
             | Self::MoveBmc { host } => host,
         }
     }

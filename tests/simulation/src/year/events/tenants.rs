@@ -75,6 +75,9 @@ pub(crate) enum TenantEvent {
     Stop {
         tenant: String,
         name: String,
+        /// The system is first asked to shut down.
+        #[serde(default)]
+        graceful: bool,
     },
     Start {
         tenant: String,

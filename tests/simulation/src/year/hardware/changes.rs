@@ -51,7 +51,10 @@ pub(in crate::year) async fn happen(site: &mut Site, event: &HardwareEvent) -> R
         HardwareEvent::Waive { .. } => orders::waive(site, at).await?,
         HardwareEvent::Cordon { whole_rack, .. } => orders::cordon(site, at, whole_rack).await?,
         HardwareEvent::Uncordon { .. } => orders::uncordon(site, at).await?,
-        HardwareEvent::Power { operation, force, .. } => power::switch(site, at, operation, force).await?,
+        HardwareEvent::Power { operation, force, graceful, .. } => {
+            power::switch(site, at, operation, power::Options { force, graceful }).await?;
+        }
+        HardwareEvent::PressButton { .. } => power::press_button(site, at),
         HardwareEvent::MoveBmc { .. } => {
             let moves = world.with(at, |hardware| {
                 hardware.service.moves += 1;

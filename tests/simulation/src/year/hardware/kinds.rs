@@ -9,6 +9,7 @@ use crate::{
         events::{
             Event,
             hardware::{HardwareEvent, Operation},
+            tenants::TenantEvent,
         },
         scene::{Kind, Request, Scene, Trouble, from_to, just},
     },
@@ -108,7 +109,7 @@ fn vanished_gpu(scene: &mut Scene<'_>) -> Option<Trouble> {
     let host = scene.free_host()?;
     let mut beginning = vec![HardwareEvent::Fail { host, part: Part::Gpu, how: Failure::Unlisted }.into()];
     for _ in 0..2 {
-        let restart = HardwareEvent::Power { host, operation: Operation::PowerCycle, force: false };
+        let restart = HardwareEvent::Power { host, operation: Operation::PowerCycle, force: false, graceful: false };
         beginning.extend([restart.into(), Event::Wait(270)]);
     }
     Some(vec![beginning, vec![HardwareEvent::Repair { host }.into()]])
@@ -167,15 +168,23 @@ fn cordon(scene: &mut Scene<'_>) -> Option<Trouble> {
     from_to(HardwareEvent::Cordon { host, whole_rack: scene.chance(40) }, HardwareEvent::Uncordon { host })
 }
 
+/// While an operator keeps a host off, its tenant may try to start it, or somebody presses its power button.
 fn turned_off(scene: &mut Scene<'_>) -> Option<Trouble> {
     let host = scene.host();
-    let power = |operation| HardwareEvent::Power { host, operation, force: true };
-    from_to(power(Operation::PowerOff), power(Operation::PowerOn))
+    let power = |operation, graceful| Event::from(HardwareEvent::Power { host, operation, force: true, graceful });
+    let mut beginning = vec![power(Operation::PowerOff, scene.chance(40))];
+    let server = scene.site.world.tenants.on_host(host - 1).map(|server| (server.tenant.clone(), server.name.clone()));
+    if scene.chance(25) {
+        beginning.extend([Event::Wait(180), HardwareEvent::PressButton { host }.into()]);
+    } else if let Some((tenant, name)) = server {
+        beginning.extend([Event::Wait(60), TenantEvent::Start { tenant, name }.into()]);
+    }
+    Some(vec![beginning, vec![power(Operation::PowerOn, false)]])
 }
 
 fn power_operation(scene: &mut Scene<'_>) -> Option<Request> {
     let operation = scene.one_of(&[Operation::PowerCycle, Operation::PowerCycle, Operation::BmcReset]);
-    just(HardwareEvent::Power { host: scene.host(), operation, force: scene.chance(50) })
+    just(HardwareEvent::Power { host: scene.host(), operation, force: scene.chance(50), graceful: false })
 }
 
 fn own_account(scene: &mut Scene<'_>) -> Option<Request> {

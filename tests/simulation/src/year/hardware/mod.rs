@@ -38,6 +38,11 @@ use crate::{
     },
 };
 
+/// The operator treats a host that a colleague keeps off like one with an alert of this name.
+pub(super) const KEPT_OFF: &str = "kept off";
+
+const FORCED: power::Options = power::Options { force: true, graceful: false };
+
 pub(super) struct Hardware;
 
 #[async_trait(?Send)]
@@ -49,6 +54,7 @@ impl Topic for Hardware {
     /// A restore drops open power operations, and loses the cordons and the faults since its backup (docs/recovery.md).
     async fn after_restore(&self, site: &mut Site) -> Result<()> {
         site.world.orders.power.clear();
+        site.world.orders.kept_off.clear();
         site.world.orders.cordoned.clear();
         for (at, host) in site.hosts.iter().enumerate() {
             site.world.hardware.with(at, |hardware| defects::forget_reports(hardware, host.boots));
@@ -112,10 +118,11 @@ impl Topic for Hardware {
             "SensorsUnread" | "BmcUnverified" => changes::repair_bmc(site, at).await?,
             "BmcAccountsChanged" => accounts::delete(site, at).await?,
             "Maintenance" => orders::uncordon(site, at).await?,
+            KEPT_OFF => power::switch(site, at, Operation::PowerOn, FORCED).await?,
             "PoweredOff" | "HeartbeatTimeout" | "withheld" | "above_limit"
                 if site.world.orders.turned_off.contains(&at) =>
             {
-                power::switch(site, at, Operation::PowerOn, true).await?;
+                power::switch(site, at, Operation::PowerOn, FORCED).await?;
             }
             _ => return Ok(false),
         }

@@ -83,6 +83,7 @@ async fn look_after_silent_dpu(site: &mut Site, dpu: usize) -> Result<()> {
     let at = site.dpus[dpu].host;
     if should_report(site, dpu) {
         site.machines.with(&site.hosts[at].bmc, Machine::turn_on);
+        site.world.orders.kept_off.remove(&at);
         return Ok(());
     }
     pass_database(site, at).await

@@ -68,9 +68,9 @@ pub(in crate::year) async fn happen(site: &mut Site, event: &TenantEvent) -> Res
                 servers::give_back(site, &server, false).await?;
             }
         }
-        TenantEvent::Stop { tenant, name } => {
+        TenantEvent::Stop { tenant, name, graceful } => {
             for server in site.world.tenants.named(tenant, name) {
-                servers::stop(site, &server).await?;
+                servers::stop(site, &server, *graceful).await?;
             }
         }
         TenantEvent::ShutDown { tenant, name } => {

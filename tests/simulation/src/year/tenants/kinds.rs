@@ -87,8 +87,13 @@ fn short_quarantine(scene: &mut Scene<'_>) -> Option<Request> {
 fn server_off(scene: &mut Scene<'_>) -> Option<Trouble> {
     let (tenant, name) = names(scene.server()?);
     let start = TenantEvent::Start { tenant: tenant.clone(), name: name.clone() };
+    let graceful = scene.chance(40);
     from_to(
-        if scene.chance(70) { TenantEvent::Stop { tenant, name } } else { TenantEvent::ShutDown { tenant, name } },
+        if scene.chance(70) {
+            TenantEvent::Stop { tenant, name, graceful }
+        } else {
+            TenantEvent::ShutDown { tenant, name }
+        },
         start,
     )
 }
@@ -184,7 +189,11 @@ fn reinstallation(scene: &mut Scene<'_>) -> Option<Request> {
 fn stop_or_start(scene: &mut Scene<'_>) -> Option<Request> {
     let stopped = scene.server_where(|server| server.is_stopped);
     let (tenant, name) = names(stopped.or_else(|| scene.server())?);
-    just(if stopped.is_some() { TenantEvent::Start { tenant, name } } else { TenantEvent::Stop { tenant, name } })
+    just(if stopped.is_some() {
+        TenantEvent::Start { tenant, name }
+    } else {
+        TenantEvent::Stop { tenant, name, graceful: false }
+    })
 }
 
 fn group_writing(scene: &mut Scene<'_>, tenant: &str, name: &str) -> Event {

@@ -53,6 +53,8 @@ use crate::{
     },
 };
 
+pub(super) use servers::GRACE_PERIOD_SECONDS;
+
 pub(super) struct Tenants;
 
 #[async_trait(?Send)]
@@ -133,7 +135,10 @@ impl Topic for Tenants {
     async fn follow_runbook(&self, site: &mut Site, _shown: &Shown, at: usize, alert: &str) -> Result<bool> {
         match alert {
             "Quarantine" if !site.world.recovery.quarantined_hosts.contains(&at) => {
-                operator::end_quarantine(site, at).await?
+                // The controller's own quarantine ends by itself.
+                if site.truth.host(&site.hosts[at].id).is_some_and(|record| record.host.quarantine.is_some()) {
+                    operator::end_quarantine(site, at).await?;
+                }
             }
             "TenantReportedIssue" => operator::repair_reported_fault(site, at).await?,
             _ => return Ok(false),

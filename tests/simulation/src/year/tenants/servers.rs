@@ -10,7 +10,8 @@ use proto::{
     forge::{InstancePowerRequest, forge_server::Forge as _},
     site::{LabelHostRequest, site_server::Site as _},
     tenants::{
-        CreateServersRequest, ReinstallServerRequest, ReturnBrokenServerRequest, ServerRef, UpdateServerRequest,
+        CreateServersRequest, ReinstallServerRequest, ReturnBrokenServerRequest, ServerRef, ShutDownServerRequest,
+        UpdateServerRequest,
     },
 };
 use tonic::{Request, Response, Status};
@@ -231,11 +232,20 @@ pub(in crate::year) fn forget_power_orders(site: &mut Site, at: usize) {
     expect_power(site, at, is_on, false);
 }
 
-pub(super) async fn stop(site: &mut Site, server: &Server) -> Result<()> {
+/// A system gets so long to shut down.
+pub(in crate::year) const GRACE_PERIOD_SECONDS: u32 = 90;
+
+pub(super) async fn stop(site: &mut Site, server: &Server, is_graceful: bool) -> Result<()> {
     let operators = site.controller.operators.clone();
-    let call = operators.stop_server(as_tenant(&server.tenant, reference(&server.id)));
+    let call = if is_graceful {
+        let grace_period_seconds = Some(GRACE_PERIOD_SECONDS);
+        let request = ShutDownServerRequest { server: server.id.clone(), grace_period_seconds, ..Default::default() };
+        operators.shut_down_server(as_tenant(&server.tenant, request))
+    } else {
+        operators.stop_server(as_tenant(&server.tenant, reference(&server.id)))
+    };
     if ask(site, &format!("{} is stopped", server.title()), call).await?.is_some() {
-        site.world.orders.power.remove(&server.at);
+        site.world.orders.power.retain(|at, order| *at != server.at || *order == PowerOrder::Off);
         expect_power(site, server.at, false, true);
         site.count("servers stopped");
     }
@@ -341,8 +351,6 @@ async fn reset<T>(
 ) -> Result<bool> {
     let is_accepted = ask(site, &format!("{} is {verb}", server.title()), call).await?.is_some();
     if is_accepted {
-        // The host may be on again before the judge has seen it off.
-        site.world.orders.power.retain(|at, order| *at != server.at || *order != PowerOrder::Off);
         site.world.tenants.change(&server.id, |server| server.is_stopped = false);
     }
     Ok(is_accepted)

@@ -1,11 +1,4 @@
 title: The update of a stopped instance never ends, so its tenant can neither start it nor give it back
-shows:
-  - check: ready
-    says: ["while the host is off in Assigned/HostPlatformConfiguration/CheckHostConfig"]
-  - check: try_again
-    says: ["try again later, while the host is off in Assigned/HostPlatformConfiguration/CheckHostConfig"]
-  - check: runbook
-    says: ["in Assigned/HostPlatformConfiguration/CheckHostConfig is sound", "Waiting for all DPUs to report"]
 events:
   - tenants: {do: create_server, tenant: amber, name: a, host: 4}
   - rest
