@@ -84,7 +84,12 @@ impl<'a> Order<'a> {
 
     pub(crate) fn wish(&self) -> Wish {
         let reason = self.request.argument(Self::OPERATORS_REASON).unwrap_or_default();
-        Wish { author: self.request.author.clone(), reason: reason.to_owned(), is_in_bulk: self.is_in_bulk() }
+        Wish {
+            author: self.request.author.clone(),
+            reason: reason.to_owned(),
+            is_in_bulk: self.is_in_bulk(),
+            was_found_off: false,
+        }
     }
 
     /// True if the order would interrupt the writing of firmware, and nobody has accepted that.

@@ -11,11 +11,12 @@ use types::Timestamp;
 use super::{
     order::Order,
     reading::{SWITCH_LIMIT, is_off, is_read_as_off, is_read_as_on, is_turned_off, last_command, went_off},
-    wish::{OFF_BY_OPERATOR, Owner, Wish},
+    wish::{OFF_BY_OPERATOR, Owner, Wish, was_found_off},
 };
 
 /// The action that asks a host's system to shut down.
 pub(crate) const SHUT_DOWN: &str = "redfish.shut_down";
+const POWER_OFF: &str = "redfish.power_off";
 
 /// What the rules' view of a host adds to its record. Both answers are costly, so they are asked for only if they matter.
 pub(crate) trait RulesView {
@@ -72,7 +73,7 @@ impl PowerStep {
             && is_off(record)
             && let Some(probe) = view.danger()
         {
-            let wish = Wish { author: "the rules".to_owned(), reason: format!("alert {probe}"), is_in_bulk: false };
+            let wish = Wish { author: "the rules".to_owned(), reason: format!("alert {probe}"), ..Wish::default() };
             return Some(Self::Remember(Owner::Operator, wish));
         }
         None
@@ -112,7 +113,7 @@ impl PowerStep {
     fn of_power_off(record: &HostRecord, order: Order<'_>, now: Timestamp) -> Self {
         const DOING: &str = "Turning the host off";
         let Some(cut_at) = sent_at(record, order, PowerRequest::Off) else {
-            let cut = Self::Send { action: "redfish.power_off", reason: as_asked(order, DOING) };
+            let cut = Self::Send { action: POWER_OFF, reason: as_asked(order, DOING) };
             return Self::of_shutdown(record, order, now).unwrap_or(cut);
         };
         match order.owner.finding().of(record) {
@@ -189,7 +190,8 @@ fn is_at_rest(record: &HostRecord, rules: &RuleSet) -> bool {
 fn why_stopped(record: &HostRecord) -> String {
     let has_update = record.due_updates().next().is_some();
     let update = if has_update { ", and its update waits for the start" } else { "" };
-    format!("The host is off: its tenant has stopped it{update}")
+    let why = if was_found_off(record) { "it was so before the work on its rack" } else { "its tenant has stopped it" };
+    format!("The host is off: {why}{update}")
 }
 
 /// Tells operators who has turned a host off, and how its work goes on.
@@ -218,9 +220,17 @@ pub(crate) fn own_power_off(record: &HostRecord) -> Option<Wish> {
     open.map(|order| order.wish()).into_iter().chain(stored).find(|wish| !wish.is_in_bulk)
 }
 
+/// True if the BMC may have got a command of the open power-off, so that the host goes off in any case.
+pub(crate) fn has_begun_power_off(record: &HostRecord) -> bool {
+    let Some(order) = Order::of(record).filter(Order::turns_off) else { return false };
+    let mut since = record.actions.iter().filter(|line| line.intended_at >= order.request.at);
+    since.any(|line| [SHUT_DOWN, POWER_OFF].contains(&line.name.as_str()) && line.status != ActionStatus::Failed)
+}
+
 /// True if the host has gone off, and nobody has asked for that. A system that follows a shutdown does not count.
 pub(crate) fn is_off_unasked(record: &HostRecord) -> bool {
-    went_off(record) && !Order::of(record).is_some_and(|order| order.turns_off())
+    let stays_off = was_found_off(record) && !Owner::Operator.wants_off(record) && is_off(record);
+    (went_off(record) || stays_off) && !Order::of(record).is_some_and(|order| order.turns_off())
 }
 
 /// True if the host is on although an operator has turned it off.

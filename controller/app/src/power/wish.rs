@@ -14,6 +14,9 @@ pub(crate) struct Wish {
     pub(crate) reason: String,
     /// The host was turned off together with others, as with its rack. Only such a wish ends together with theirs.
     pub(crate) is_in_bulk: bool,
+    /// Nobody has asked for this: the host was off already when its rack was turned off. So it does not start with the
+    /// rack, and keeps its alert.
+    pub(crate) was_found_off: bool,
 }
 
 impl Wish {
@@ -74,5 +77,29 @@ impl Owner {
 
 /// Returns who wants a host off, as the API names them. It is empty if nobody does.
 pub(crate) fn wanted_off_by(record: &HostRecord) -> &'static str {
-    Owner::ALL.into_iter().find(|owner| owner.wants_off(record)).map_or("", Owner::name)
+    let owner = Owner::ALL.into_iter().find(|owner| owner.wants_off(record));
+    owner.filter(|owner| *owner == Owner::Operator || !was_found_off(record)).map_or("", Owner::name)
+}
+
+/// True if the host is kept off for its tenant only because it was found so.
+pub(crate) fn was_found_off(record: &HostRecord) -> bool {
+    OFF_BY_TENANT.of(record).is_some_and(|stored| stored.value.was_found_off)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_hosts_own_reason_outlasts_work_on_its_rack_and_a_repeat_without_one() {
+        let wish = |reason: &str, is_in_bulk| Wish { reason: reason.to_owned(), is_in_bulk, ..Wish::default() };
+        for (earlier, later, expected) in [
+            (wish("leak", false), wish("supply", true), wish("leak", false)),
+            (wish("leak", false), wish("", false), wish("leak", false)),
+            (wish("leak", false), wish("GPU", false), wish("GPU", false)),
+            (wish("supply", true), wish("leak", false), wish("leak", false)),
+        ] {
+            assert_eq!(later.after(earlier), expected);
+        }
+    }
 }

@@ -357,7 +357,8 @@ impl<'a> HostPort<'a> {
                     deny(Layer::Group, format!("no rule of {whose} permits it {side} {host}"))
                 }
             };
-            let ruled = by(for_site_image, Layer::Walls, "the site's services, for the discovery image,");
+            let ruled = by(for_site_image, Layer::Walls, "the site's services, for the discovery image,")
+                .map(|ruled| if ruled.permitted { ruled } else { otherwise() });
             Some(ruled.or_else(|| by(&group.rules, Layer::Group, &whose)).unwrap_or_else(otherwise))
         })
     }

@@ -127,12 +127,12 @@ async fn a_system_that_ignores_the_shutdown_loses_its_power_only_after_the_grace
     ])
     .await;
     let running = site.reconcile(settings());
-    desk.succeed("host power host-1 off --graceful --grace-period 2s --reason fan").await;
+    desk.succeed("host power host-1 off --graceful --grace-period 2s").await;
     assert_eq!(site.vendor().property(SYSTEM, "/PowerState").unwrap(), "Off");
     let record = site.record(1).await;
     let sent_at = |name: &str| record.actions.iter().find(|line| line.name == name).unwrap().intended_at;
     assert!(sent_at("redfish.power_off").since(sent_at("redfish.shut_down")) >= Duration::from_secs(2));
-    site.until(1, "its rest", |record| record.life.outcome.reason.contains(": fan; all work on it rests")).await;
+    site.until(1, "its rest", |record| record.life.outcome.reason.contains("all work on it rests")).await;
     running.stop().await;
 }
 
@@ -168,20 +168,20 @@ async fn work_on_many_hosts_starts_none_that_is_off_for_a_reason_of_its_own() {
             site.until(n, "the end of its request", |record| record.requests.is_empty()).await;
         }
     };
-    desk.succeed("host power host-2 off --force --reason chassis").await;
     desk.succeed("host power host-2 off --force").await;
     site.bmc(3).turn_off();
     site.put_raw_finding(&host(3), "bmc.power", "off").await;
-    desk.succeed("host power --selector row=a off --force --reason supply").await;
+    desk.succeed("host power --selector row=a off --force").await;
     until_done().await;
     site.put_alert("Leak", "PreventAllocations").await.unwrap();
 
     let ended = desk.run("host power --selector row=a on --force").await;
-    for words in ["host-1 is left off, because it has the alert Leak", "turned off on its own (chassis)"] {
+    for words in ["host-1 is left out, because it has the alert Leak", "turned off on its own"] {
         assert!(ended.code != 0 && ended.text().contains(words), "{}", ended.text());
     }
     until_done().await;
     assert_eq!([1, 2, 3, 4].map(|n| site.bmc(n).is_off()), [true, true, true, false]);
+    assert_eq!(site.list_hosts().await[2].alerts, ["PoweredOff"]);
     desk.succeed("host power host-2 on --force").await;
     desk.succeed(&format!("instance start {} --wait", instance_of(&desk, 3).await)).await;
     assert!(!site.bmc(2).is_off() && !site.bmc(3).is_off());
@@ -196,4 +196,20 @@ async fn a_system_that_follows_a_shutdown_raises_no_alert() {
     site.bmc(1).turn_off();
     site.put_raw_finding(&host(1), "bmc.power", "off").await;
     assert_eq!(site.list_hosts().await[0].alerts, [""; 0]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_power_off_is_not_withdrawn_by_work_on_many_hosts_nor_once_the_system_shuts_down() {
+    let bmc = VendorBmc::start("generic").await.unwrap();
+    bmc.set_faults(|faults| faults.ignored_resets = 1);
+    let mut hosts = new_hosts(1);
+    hosts[0].bmc = vendor_at(bmc.url());
+    hosts[0].state = "Ready".into();
+    let desk = Desk::serving(ManagedSite::of_hosts(&hosts, vec![bmc]).await).await;
+    desk.succeed("host label host-1 row=a").await;
+    desk.succeed("host power host-1 off --graceful --no-wait").await;
+    assert!(desk.run("host power --selector row=a --withdraw").await.text().contains("withdraw that by its name"));
+    desk.controller.evaluate(settings()).await;
+    assert!(desk.run("host power host-1 --withdraw").await.text().contains("goes off in any case"));
+    assert_eq!(desk.controller.record(1).await.requests.len(), 1);
 }

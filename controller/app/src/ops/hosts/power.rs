@@ -33,9 +33,9 @@ pub(super) fn power_refusal(queries: &RuleQueries, record: &HostRecord, asked: &
     }
     if order.is_in_bulk()
         && order.turns_on()
-        && let Some(why) = why_left_off(queries, record, rules)
+        && let Some(why) = why_left_out(queries, record, rules)
     {
-        return Some(format!("is left off, because {why}. Once that is settled, turn it on by its name"));
+        return Some(format!("is left out, because {why}. Once that is settled, turn it on by its name"));
     }
     // The request of a host without a tenant can wait until that is idle.
     if record.instance.is_none() && !order.is_immediate() {
@@ -62,14 +62,20 @@ pub(super) fn power_refusal(queries: &RuleQueries, record: &HostRecord, asked: &
     Some(format!("has not finished `{other}`: wait for that, or withdraw the request `maintenance`"))
 }
 
+/// Says why the host's open request cannot be withdrawn, in words that follow the host's name.
+pub(super) fn withdrawal_refusal(record: &HostRecord, is_in_bulk: bool) -> Option<&'static str> {
+    if power::has_begun_power_off(record) {
+        return Some("has got its command, and goes off in any case: turn it on once it is off");
+    }
+    let is_own_power_off = Order::of(record).is_some_and(|open| open.turns_off() && !open.is_in_bulk());
+    (is_in_bulk && is_own_power_off).then_some("is being turned off on its own: withdraw that by its name")
+}
+
 /// Says why work on many hosts must not turn this one on.
-fn why_left_off(queries: &RuleQueries, record: &HostRecord, rules: &RuleSet) -> Option<String> {
+fn why_left_out(queries: &RuleQueries, record: &HostRecord, rules: &RuleSet) -> Option<String> {
     if let Some(Wish { reason, .. }) = power::own_power_off(record) {
         let reason = if reason.is_empty() { reason } else { format!(" ({reason})") };
         return Some(format!("it was turned off on its own{reason}"));
-    }
-    if !power::is_off(record) {
-        return None;
     }
     let alerts = RankedAlerts::of(record, rules, &queries.snapshot(record, Timestamp::now()));
     alerts.at_least(Gravity::Danger).next().map(|seen| format!("it has the alert {}", seen.alert.id))
@@ -109,7 +115,8 @@ pub(super) async fn complete_power_request(
     }
     // An instance that has shut itself down is not to start with its rack either.
     if turns_off && is_in_bulk && record.instance.is_some() && power::is_off_unasked(record) {
-        tx.put_finding(&record.host.id, &OFF_BY_TENANT.finding(&Wish::default(), asked.at)).await?;
+        let wish = Wish { was_found_off: true, ..Wish::default() };
+        tx.put_finding(&record.host.id, &OFF_BY_TENANT.finding(&wish, asked.at)).await?;
     }
     Ok(asked)
 }

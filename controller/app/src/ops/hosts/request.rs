@@ -7,7 +7,7 @@ use types::Timestamp;
 
 use super::{
     arguments::{check_arguments, signature_of},
-    power::complete_power_request,
+    power::{complete_power_request, withdrawal_refusal},
     request_refusal::refusal,
 };
 use crate::{
@@ -42,6 +42,12 @@ impl Operations {
             check_plan(plan, &record)?;
         }
         if request.withdraw {
+            let is_in_bulk = arguments.get(crate::power::IN_BULK).is_some_and(|value| value == "true");
+            if wanted.kind == RequestKind::Maintenance
+                && let Some(why) = withdrawal_refusal(&record, is_in_bulk)
+            {
+                return Err(OpError::FailedPrecondition(format!("{} {why}", host.name)));
+            }
             if record.request(wanted.kind).is_some() {
                 tx.remove_request(&host.id, wanted.kind).await?;
             }

@@ -152,7 +152,7 @@ fn change_by(record: &HostRecord, rules: &RuleSet, asked: &Request) -> Result<Ch
         OpError::FailedPrecondition(why.to_owned()).because(Reason::TryAgain)
     };
     let wanted = Order::read(record, asked).ok_or_else(busy)?;
-    let is_stopped = Owner::Tenant.wants_off(record);
+    let is_stopped = Owner::Tenant.wants_off(record) && !power::was_found_off(record);
     let if_due = || if wanted.is_due(record, rules) { Ok(Change::Request) } else { Err(busy()) };
     match Order::of(record) {
         Some(open) if open.owner == Owner::Operator => match (open.turns_off(), wanted.turns_off()) {
