@@ -16,6 +16,7 @@
 //! metadata                                tells the host about its instance
 //! desired                                 what the controller wants, and the files for it
 //! controller                              the link to the site
+//! dhcp                                    the built-in DHCP server, a process of its own
 //! health                                  probes
 //! hbn                                     HBN as it is
 //! https                                   requests to NVUE and UFM
@@ -32,6 +33,7 @@ mod card;
 mod config;
 mod controller;
 mod desired;
+mod dhcp;
 pub mod fabric;
 mod hbn;
 mod health;
@@ -48,6 +50,7 @@ mod state;
 pub use agent::{Agent, AgentError, Inspected, Pass, inspect_installation};
 pub use card::{CardDepth, CardError, CardReport, CardRow, CardVerdict, RowOutcome, capture, capture_card, check_card};
 pub use config::{ConfigFault, LogFormat, Settings};
+pub use dhcp::{DhcpServerFault, check_dhcp_server, serve_dhcp};
 pub use health::{PREVENT_ALLOCATIONS, PREVENT_HOST_STATE_CHANGES, Probe};
 pub use program::{Program, ProgramStatus};
 pub use state::{LastResponse, MAX_FILE_BYTES, Runs, StateDirLock, StatusFile};

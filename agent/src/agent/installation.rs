@@ -139,6 +139,10 @@ async fn dhcp(settings: &Settings) -> Outcome {
     if dhcp.server == DhcpServer::None {
         return Ok(Some("`dhcp.server` is none"));
     }
+    // The check of the card starts this server in HBN.
+    if dhcp.server == DhcpServer::Builtin {
+        return in_directory(&settings.hbn.dhcp_service_file_here());
+    }
     for program in [&dhcp.check, &dhcp.reload, &dhcp.stop, &dhcp.status].into_iter().filter_map(|it| it.first()) {
         installed(program)?;
     }
@@ -162,6 +166,9 @@ async fn dhcp_ports(settings: &Settings) -> Outcome {
     };
     Ok(match settings.probes(ProbeFamily::DhcpPorts) {
         true => listed().await.err().map(|_| "`ip` and `ss` cannot be run as `nv` is, so sockets are not checked"),
+        false if settings.dhcp.server == DhcpServer::Builtin => {
+            Some("the built-in server has one socket for all ports")
+        }
         false => Some("is turned off"),
     })
 }

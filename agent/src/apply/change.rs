@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 
 use super::{
     backup::DhcpBackup,
-    dhcp::{DhcpFault, DhcpService},
+    dhcp::DhcpService,
+    dhcp_fault::DhcpFault,
     nvue::{Nvue, NvueDone, NvueFault, ReplaceOptions},
     outcome::{ApplyFault, FormerState},
     plan::{DhcpStep, NvueStep},

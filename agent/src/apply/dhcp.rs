@@ -1,12 +1,11 @@
 //! The DHCP server: its files, and the commands that check, reload and stop it. Only `apply` changes it.
 
 use std::{
-    io,
     path::{Path, PathBuf},
     time::Duration,
 };
 
-use super::backup::DhcpBackup;
+use super::{backup::DhcpBackup, builtin_dhcp::BuiltinServer, dhcp_fault::DhcpFault};
 use crate::{
     Settings,
     config::{CommandPrefix, DhcpSection, HbnSection},
@@ -15,22 +14,14 @@ use crate::{
     state::remove,
 };
 
+/// A shell exits with this status if it does not find a program.
+const NOT_FOUND: i32 = 127;
+
 /// The DHCP server that answers the host.
 pub(crate) struct DhcpService<'a> {
     settings: &'a DhcpSection,
     hbn: &'a HbnSection,
     limit: Duration,
-}
-
-/// Why the DHCP server could not be changed.
-#[derive(Debug, thiserror::Error)]
-pub(crate) enum DhcpFault {
-    #[error("cannot write {path} for the DHCP server: {source}")]
-    File { path: PathBuf, source: io::Error },
-    #[error("the DHCP server refused its configuration: {reason}")]
-    Refused { reason: String },
-    #[error("the DHCP server did not {verb}: {reason}")]
-    Command { verb: &'static str, reason: String },
 }
 
 /// Whether the DHCP server's files on disk are these.
@@ -65,6 +56,9 @@ impl<'a> DhcpService<'a> {
         let removed = remove(&path);
         match output {
             Ok(output) if output.success() => removed.map_err(|source| DhcpFault::File { path, source }),
+            Ok(output) if output.status.code() == Some(NOT_FOUND) => {
+                Err(DhcpFault::Missing { reason: output.ending() })
+            }
             Ok(output) => Err(DhcpFault::Refused { reason: output.ending() }),
             Err(fault) => Err(DhcpFault::Refused { reason: fault.to_string() }),
         }
@@ -72,7 +66,7 @@ impl<'a> DhcpService<'a> {
 
     /// Kea binds a socket to each port's address without naming the VRF, which fails unless the kernel lets it bind to
     /// any address. A failure is only logged: a probe shows a port without a socket.
-    pub(super) async fn allow_vrfs(&self, duties: &Duties) {
+    pub(crate) async fn allow_vrfs(&self, duties: &Duties) {
         if self.settings.server != DhcpServer::Kea || !duties.routed || duties.dhcp_interfaces.is_empty() {
             return;
         }
@@ -110,7 +104,23 @@ impl<'a> DhcpService<'a> {
 
     /// Makes the server read its files and look up its interfaces again.
     pub(crate) async fn reload(&self) -> Result<(), DhcpFault> {
-        self.command(&self.settings.reload, "read its configuration").await
+        self.reload_to("read its configuration").await
+    }
+
+    async fn reload_to(&self, verb: &'static str) -> Result<(), DhcpFault> {
+        match self.builtin() {
+            Some(server) => server.ensure_running().await,
+            None => self.command(&self.settings.reload, verb).await,
+        }
+    }
+
+    /// Returns true if the agent brings the server, and HBN lacks a part of it or has another build.
+    pub(crate) fn needs_installation(&self) -> bool {
+        self.builtin().is_some_and(|server| !server.is_installed())
+    }
+
+    fn builtin(&self) -> Option<BuiltinServer<'a>> {
+        (self.settings.server == DhcpServer::Builtin).then_some(BuiltinServer { hbn: self.hbn })
     }
 
     /// Stops the server and writes files without addresses.
@@ -119,7 +129,8 @@ impl<'a> DhcpService<'a> {
             return Ok(());
         }
         self.write(dhcp)?;
-        // Without a stop command, the server reads a file without addresses, so that it answers nobody.
+        // Without a stop command, the server reads a file without addresses, so that it answers nobody. The
+        // built-in one does so by itself.
         let stop = if self.settings.stop.is_empty() { &self.settings.reload } else { &self.settings.stop };
         self.command(stop, "stop").await
     }
@@ -146,7 +157,7 @@ impl<'a> DhcpService<'a> {
         if stopped && !self.settings.stop.is_empty() {
             return self.command(&self.settings.stop, "stop").await;
         }
-        self.command(&self.settings.reload, "read its former configuration").await
+        self.reload_to("read its former configuration").await
     }
 
     fn write(&self, dhcp: &Dhcp) -> Result<(), DhcpFault> {

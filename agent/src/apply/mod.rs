@@ -8,8 +8,10 @@
 //! it. Only `agent` and `card` call this module.
 
 mod backup;
+mod builtin_dhcp;
 mod change;
 mod dhcp;
+mod dhcp_fault;
 mod former;
 mod nvue;
 mod outcome;
@@ -36,7 +38,9 @@ use crate::{
 };
 
 pub(crate) use backup::dhcp_in_doubt;
-pub(crate) use dhcp::{DhcpFault, DhcpService, on_disk};
+pub(crate) use builtin_dhcp::copy_own_program;
+pub(crate) use dhcp::{DhcpService, on_disk};
+pub(crate) use dhcp_fault::DhcpFault;
 pub(crate) use former::{FormerCopy, keep_former};
 pub(crate) use nvue::{Nvue, NvueDone, NvueFault, ReplaceOptions};
 pub(crate) use outcome::{ApplyFault, Cause, FormerState};

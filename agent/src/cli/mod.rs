@@ -1,6 +1,7 @@
 //! The command line: one file per subcommand. Only `main` calls it.
 
 mod check;
+mod dhcp_server;
 mod output;
 mod parse;
 mod render;
@@ -32,6 +33,8 @@ enum Command {
     Run,
     /// Say whether the agent would work on this card, and check its installation; only `--apply` changes anything.
     Check(check::Check),
+    /// Run the built-in DHCP server; the agent has HBN's supervisord do this.
+    DhcpServer(dhcp_server::DhcpServer),
     /// Print what a parser reads in a command's output, as JSON.
     Parse(parse::Parse),
     /// Print or write the files for a response of the controller, without touching the DPU.
@@ -48,6 +51,7 @@ impl Cli {
         match self.command.unwrap_or(Command::Run) {
             Command::Run => run::run(settings()?),
             Command::Check(check) => check.run(given, usual),
+            Command::DhcpServer(server) => server.run(),
             Command::Parse(parse) => parse.run(),
             Command::Render(render) => render.run(given.map(Settings::load).transpose()?.as_ref()),
             Command::Status(status) => status.run(&settings()?),

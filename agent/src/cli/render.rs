@@ -55,7 +55,7 @@ pub(crate) struct Render {
     /// The files of a DPU that the site does not know; the response, if given, says which underlay to keep.
     #[arg(long)]
     isolated: bool,
-    /// DHCP server to write for: kea, dhcpd, nico or none [default: kea].
+    /// DHCP server to write for: builtin, kea, dhcpd, nico or none [default: kea].
     #[arg(long, value_name = "SERVER")]
     dhcp_server: Option<DhcpServer>,
     /// DNS server for the host; may be repeated.

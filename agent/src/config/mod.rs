@@ -1,5 +1,6 @@
 //! The configuration file: its sections, defaults and checks. Every module may read [`Settings`].
 
+pub(crate) mod builtin_dhcp;
 mod log;
 mod read;
 mod sections;
@@ -135,7 +136,10 @@ impl Settings {
     /// # Errors
     /// The place and the reason, as text.
     pub fn parse(text: &str) -> Result<Self, String> {
-        let settings: Self = from_toml(text)?;
+        let mut settings: Self = from_toml(text)?;
+        if settings.dhcp.server == DhcpServer::Builtin {
+            builtin_dhcp::complete(&mut settings.dhcp, &settings.hbn)?;
+        }
         settings.check()?;
         Ok(settings)
     }
@@ -161,8 +165,8 @@ impl Settings {
                 "`dhcp.requests_file` is for the servers kea and nico: dhcpd records nothing about fixed addresses",
             );
         }
-        if self.dhcp.ipv6 && ![DhcpServer::Kea, DhcpServer::Dhcpd].contains(&self.dhcp.server) {
-            return fault("`dhcp.ipv6` needs the server kea or dhcpd");
+        if self.dhcp.ipv6 && matches!(self.dhcp.server, DhcpServer::Nico | DhcpServer::None) {
+            return fault("`dhcp.ipv6` needs the server builtin, kea or dhcpd");
         }
         if self.names_container() && self.health.crictl.is_empty() {
             return fault("`health.crictl` must say how containers are listed, for commands with `{container}`");
@@ -241,7 +245,8 @@ impl Settings {
             ProbeFamily::Ifreload => !self.health.ifreload.is_empty(),
             ProbeFamily::Services => !self.hbn.supervisorctl.is_empty() && !self.health.services.is_empty(),
             ProbeFamily::Dhcp => self.dhcp.server != DhcpServer::None && !self.dhcp.status.is_empty(),
-            ProbeFamily::DhcpPorts => self.dhcp.server != DhcpServer::None,
+            // The built-in server has one socket for all ports.
+            ProbeFamily::DhcpPorts => !matches!(self.dhcp.server, DhcpServer::None | DhcpServer::Builtin),
             ProbeFamily::Disk => !self.health.df.is_empty(),
             ProbeFamily::Files => !self.health.files.is_empty(),
             ProbeFamily::Bgp | ProbeFamily::Links | ProbeFamily::PostConfigCheck => true,
@@ -311,6 +316,8 @@ mod tests {
             (&format!("{LEAST}[dhcp]\nserver = \"dhcpd\"\nreload = [\"true\"]"), "dhcp.stop"),
             (&format!("{LEAST}[dhcp]\nserver = \"dhcpd\"\nrequests_file = \"/x\""), "dhcp.requests_file"),
             (&format!("{LEAST}[dhcp]\nserver = \"nico\"\nipv6 = true"), "dhcp.ipv6"),
+            (&format!("{LEAST}[dhcp]\nserver = \"builtin\""), "hbn.supervisorctl"),
+            (&format!("{LEAST}[dhcp]\nserver = \"builtin\"\nconfig_file = \"/x\""), "remove `dhcp.config_file`"),
             (&format!("{LEAST}[hbn]\nhost_mac = \"02:00\""), "not a MAC address"),
             (&format!("{LEAST}[tls]\ncert = \"a\""), "tls.key"),
             (&format!("{LEAST}[tls]\ntoken_file = \"a\""), "tls.cert"),

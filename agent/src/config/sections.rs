@@ -142,7 +142,7 @@ pub struct NvueRest {
 #[derive(Debug, Clone, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct DhcpSection {
-    /// Which one: `kea`, `dhcpd`, `nico` or `none`.
+    /// Which one: `builtin`, `kea`, `dhcpd`, `nico` or `none`. The next five keys are not for `builtin`, the agent's own.
     #[serde(deserialize_with = "parsed")]
     pub server: DhcpServer,
     /// The server's configuration file.
@@ -303,6 +303,11 @@ impl HbnSection {
     /// The configuration that NVUE applies when HBN starts, as the agent sees it.
     pub(crate) fn startup_file_here(&self) -> PathBuf {
         under(&self.root_dir, Path::new("/etc/nvue.d/startup.yaml"))
+    }
+
+    /// Returns the entry of the DHCP server with HBN's supervisord, as the agent sees it.
+    pub(crate) fn dhcp_service_file_here(&self) -> PathBuf {
+        under(&self.root_dir, Path::new("/etc/supervisor/conf.d/dpu-agent-dhcpd.conf"))
     }
 
     /// The agent's policy file as the agent sees it.

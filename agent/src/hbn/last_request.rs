@@ -34,7 +34,7 @@ pub(crate) fn last_dhcp_requests(
     let asked_at = match settings.server {
         DhcpServer::Kea => of_kea(file, desired),
         DhcpServer::Nico => of_nico(file, id),
-        DhcpServer::Dhcpd | DhcpServer::None => None,
+        DhcpServer::Builtin | DhcpServer::Dhcpd | DhcpServer::None => None,
     };
     let request = |seconds| LastDhcpRequest {
         host_interface_id: Some(MachineInterfaceId { value: id.to_owned() }),

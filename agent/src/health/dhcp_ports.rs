@@ -20,6 +20,7 @@ pub(super) fn with_carrier<'l>(links: &'l [Link], wanted: &BTreeSet<String>) -> 
 pub(super) fn judge(ports: &[&Link], sockets: &[Socket], server: DhcpServer, findings: &mut Findings) {
     // The kernel cuts names to 15 bytes.
     let program = match server {
+        DhcpServer::Builtin => "dhcp-server",
         DhcpServer::Kea => "kea-dhcp4",
         DhcpServer::Dhcpd => "dhcpd",
         DhcpServer::Nico | DhcpServer::None => "forge-dhcp",

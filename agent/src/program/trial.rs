@@ -9,6 +9,8 @@ use std::{
 use super::{Program, Successor};
 use crate::{
     Settings,
+    hbn::run,
+    render::DhcpServer,
     state::{Build, Builds},
 };
 
@@ -28,6 +30,11 @@ impl Program {
     /// Returns the command of the successor, once that has reported and is recorded as the current build.
     pub(crate) async fn try_out(&mut self, next: &Successor, settings: &Settings) -> Option<Command> {
         let (build, state_dir, limit) = (&next.build, &settings.state_dir, settings.updates.trial);
+        if settings.dhcp.server == DhcpServer::Builtin && self.lacks_dhcp_server(build, settings).await {
+            let reason = "it has no DHCP server, and this DPU's settings use the built-in one".to_owned();
+            self.give_up(build, reason, state_dir);
+            return None;
+        }
         tracing::info!("build {} of the agent is on trial", build.digest.short());
         let mut child = tokio::process::Command::from(self.command(&build.digest, state_dir));
         child.env(ON_TRIAL, "1").env_remove("NOTIFY_SOCKET").kill_on_drop(true);
@@ -42,6 +49,13 @@ impl Program {
         };
         swapped.map_err(|reason| self.give_up(build, reason, state_dir)).ok()?;
         Some(self.command(&build.digest, state_dir))
+    }
+
+    /// Returns true if a build starts, and does not know the server's command. Releases up to 0.6.0 do not.
+    async fn lacks_dhcp_server(&self, build: &Build, settings: &Settings) -> bool {
+        let program = self.path_of(&build.digest, &settings.state_dir).display().to_string();
+        let asked = run(&[program], &["dhcp-server", "--help"], settings.hbn.command_timeout).await;
+        asked.is_ok_and(|output| !output.success())
     }
 
     /// Returns the record in which `build` is the current one.

@@ -195,6 +195,8 @@ pub enum DhcpServer {
     Nico,
     /// No server is managed here.
     None,
+    /// The agent's own server, which runs in HBN: `dhcp-server.yaml`.
+    Builtin,
 }
 
 impl DhcpServer {
@@ -206,13 +208,14 @@ impl DhcpServer {
             Self::Dhcpd => "dhcpd.conf",
             Self::Nico => "dhcp.yaml",
             Self::None => "dhcp.none",
+            Self::Builtin => "dhcp-server.yaml",
         }
     }
 }
 
 /// A text that names no DHCP server.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("`{0}` is not a DHCP server: choose kea, dhcpd, nico or none")]
+#[error("`{0}` is not a DHCP server: choose builtin, kea, dhcpd, nico or none")]
 pub struct DhcpServerError(String);
 
 impl FromStr for DhcpServer {
@@ -220,6 +223,7 @@ impl FromStr for DhcpServer {
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
         match text {
+            "builtin" => Ok(Self::Builtin),
             "kea" => Ok(Self::Kea),
             "dhcpd" => Ok(Self::Dhcpd),
             "nico" => Ok(Self::Nico),

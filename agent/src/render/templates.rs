@@ -20,6 +20,7 @@ const EMBEDDED: &[(&str, &str)] = &[
     ("nvue/acl.nv.j2", include_str!("../../../templates/nvue/acl.nv.j2")),
     ("nvue/macros.nv.j2", include_str!("../../../templates/nvue/macros.nv.j2")),
     ("hbn/host-facing.rules.j2", include_str!("../../../templates/hbn/host-facing.rules.j2")),
+    ("dhcp/builtin.yaml.j2", include_str!("../../../templates/dhcp/builtin.yaml.j2")),
     ("dhcp/kea-dhcp4.json.j2", include_str!("../../../templates/dhcp/kea-dhcp4.json.j2")),
     ("dhcp/kea-dhcp6.json.j2", include_str!("../../../templates/dhcp/kea-dhcp6.json.j2")),
     ("dhcp/dhcpd.conf.j2", include_str!("../../../templates/dhcp/dhcpd.conf.j2")),

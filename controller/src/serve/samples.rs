@@ -91,7 +91,7 @@ fn here(set: &TemplateSet, responses: &[ManagedHostNetworkConfigResponse]) -> Pr
     let has_own = |start: &str| set.files.iter().any(|file| file.name.starts_with(start));
     let mut environments = vec![environment_with(DhcpServer::Kea)];
     if has_own("dhcp/") {
-        environments.push(environment_with(DhcpServer::Dhcpd));
+        environments.extend([DhcpServer::Builtin, DhcpServer::Dhcpd].map(environment_with));
     }
     let mut proofs = SampleProofs::default();
     for response in responses {

@@ -5,8 +5,8 @@
 pub enum Dhcp {
     /// Answer the host as these files say.
     Serve(DhcpFiles),
-    /// Answer no host: stop the server. If somebody starts it anyway, Kea and dhcpd find no address in these files.
-    /// Those of NICo's own server contain the host's address on a secondary DPU, but prevent supervisord from starting
+    /// Answer no host: stop the server. If somebody starts it anyway, it finds no address in these files.
+    /// Only those of NICo's own server contain the host's address on a secondary DPU, but prevent supervisord from starting
     /// it.
     Stop(DhcpFiles),
     /// No server is managed here.

@@ -10,6 +10,7 @@ use crate::render::{
     Environment,
     config::{NetworkConfig, Virtualization},
     error::RenderError,
+    names::port_name,
 };
 
 /// One interface of the DPU with IPv6.
@@ -19,9 +20,18 @@ pub(crate) struct Ipv6Network {
     pub(super) subnet: IpNet,
     /// One, unless several ports share the interface.
     pub(super) addresses: Vec<Ipv6Addr>,
+    /// These have the same addresses, each with its port.
+    pub(super) hosts: Vec<Ipv6Host>,
     mtu: Option<u16>,
     /// Whether the DPU is the host's default router: ETV has no IPv6 routes.
     routed: bool,
+}
+
+/// A host's address, and HBN's name for its port.
+#[derive(Debug, Serialize)]
+pub(super) struct Ipv6Host {
+    pub(super) port: String,
+    pub(super) address: Ipv6Addr,
 }
 
 /// All networks, in the order of the ports; none unless hosts are to be told their IPv6 addresses.
@@ -38,18 +48,29 @@ pub(crate) fn ipv6_networks(
         if !subnet.contains(&IpAddr::V6(address)) {
             return fault(format!("ip: {address} is not in {subnet}"));
         }
+        let host = Ipv6Host { port: port_name(port, environment), address };
         // Kea does not start with one address or network twice.
         match networks.iter_mut().find(|other| other.interface == interface || other.subnet == subnet) {
             Some(other) if other.addresses.contains(&address) => {
                 return fault(format!("ip: another port has {address}"));
             }
-            Some(other) if other.interface == interface && other.subnet == subnet => other.addresses.push(address),
+            Some(other) if other.interface == interface && other.subnet == subnet => {
+                other.addresses.push(address);
+                other.hosts.push(host);
+            }
             Some(other) => {
                 return fault(format!("interface_prefix: `{}` serves {} already", other.interface, other.subnet));
             }
             None => {
                 let routed = config.virtualization == Virtualization::Fnn;
-                networks.push(Ipv6Network { interface, subnet, addresses: vec![address], mtu: port.mtu, routed });
+                networks.push(Ipv6Network {
+                    interface,
+                    subnet,
+                    addresses: vec![address],
+                    hosts: vec![host],
+                    mtu: port.mtu,
+                    routed,
+                });
             }
         }
     }

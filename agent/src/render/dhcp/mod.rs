@@ -1,8 +1,8 @@
 //! The DHCP server's configuration: one address per port, for any host that asks on it.
 
+mod by_network;
 mod files;
 mod ipv6;
-mod isc;
 mod networks;
 mod nico;
 mod options;
@@ -29,11 +29,11 @@ pub(super) fn render(
     let files = match environment.dhcp.server {
         DhcpServer::None => return Ok(Dhcp::Unmanaged),
         DhcpServer::Nico => nico::render(config, environment, templates)?,
-        DhcpServer::Kea | DhcpServer::Dhcpd if !config.serves_dhcp() => {
-            isc::render(None, &[], &[], environment, templates)?
+        DhcpServer::Builtin | DhcpServer::Kea | DhcpServer::Dhcpd if !config.serves_dhcp() => {
+            by_network::render(None, &[], &[], environment, templates)?
         }
-        DhcpServer::Kea | DhcpServer::Dhcpd => {
-            isc::render(Some(config), &networks::networks(config, environment)?, &ipv6, environment, templates)?
+        DhcpServer::Builtin | DhcpServer::Kea | DhcpServer::Dhcpd => {
+            by_network::render(Some(config), &networks::networks(config, environment)?, &ipv6, environment, templates)?
         }
     };
     Ok(if config.serves_dhcp() { Dhcp::Serve(files) } else { Dhcp::Stop(files) })
@@ -44,6 +44,8 @@ pub(super) fn stopped(environment: &Environment, templates: &Templates) -> Resul
     match environment.dhcp.server {
         DhcpServer::None => Ok(Dhcp::Unmanaged),
         DhcpServer::Nico => Ok(Dhcp::Stop(nico::stopped())),
-        DhcpServer::Kea | DhcpServer::Dhcpd => Ok(Dhcp::Stop(isc::render(None, &[], &[], environment, templates)?)),
+        DhcpServer::Builtin | DhcpServer::Kea | DhcpServer::Dhcpd => {
+            Ok(Dhcp::Stop(by_network::render(None, &[], &[], environment, templates)?))
+        }
     }
 }

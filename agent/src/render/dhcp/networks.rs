@@ -44,6 +44,8 @@ pub(super) struct DhcpNetwork {
 /// A host's address and the options that belong to it.
 #[derive(Debug, Clone, Serialize)]
 pub(super) struct Host {
+    /// This is HBN's name for the host's port.
+    pub(super) port: String,
     pub(super) address: Ipv4Addr,
     pub(super) name: Option<String>,
     /// The name without its first label.
@@ -79,7 +81,8 @@ pub(super) fn networks(config: &NetworkConfig, environment: &Environment) -> Res
         let interface = interface(config, environment, port);
         let subnet = subnet(port, gateway, address)?;
         let domain = port.host_name.as_deref().and_then(domain_of);
-        let host = Host { address, name: port.host_name.clone(), domain, mtu: port.mtu.unwrap_or(DEFAULT_MTU) };
+        let mtu = port.mtu.unwrap_or(DEFAULT_MTU);
+        let host = Host { port: port_name(port, environment), address, name: port.host_name.clone(), domain, mtu };
         match by_interface.get(&interface).and_then(|index: &usize| networks.get_mut(*index)) {
             Some(network) if network.subnet == subnet => network.hosts.push(host),
             Some(network) => {

@@ -3,6 +3,7 @@
 //! A template may name other name servers and time servers than the settings do. Whether the server takes the files at
 //! all shows only when they are applied.
 
+mod builtin;
 mod dhcpd;
 mod kea;
 mod nico;
@@ -21,6 +22,7 @@ pub(in crate::render) fn lost_ways(dhcp: &Dhcp, config: &NetworkConfig, environm
     let servers = Servers { names: listed(&options.nameservers), time: listed(&options.ntp_servers) };
     for network in networks(config, environment).unwrap_or_default() {
         let offer = match server {
+            DhcpServer::Builtin => builtin::offer(&files.config, &network),
             DhcpServer::Kea => kea::offer(&files.config, &network),
             DhcpServer::Dhcpd => dhcpd::offer(&files.config, &network),
             DhcpServer::Nico => nico::offer(files, &network),
@@ -29,12 +31,13 @@ pub(in crate::render) fn lost_ways(dhcp: &Dhcp, config: &NetworkConfig, environm
         let lacks = offer.unwrap_or_default().lacks(&servers);
         lines.extend(lacks.map(|what| format!("DHCP on {}: the host does not get {what}", network.interface)));
     }
-    let Some(file) = files.beside.first() else { return lines };
+    let ipv6_text = files.beside.first().map_or(&files.config, |file| &file.text);
     let servers = Servers { names: listed(&options.ipv6_nameservers), time: listed(&options.ipv6_ntp_servers) };
     for network in ipv6_networks(config, environment).unwrap_or_default() {
         let offer = match server {
-            DhcpServer::Kea => kea::ipv6_offer(&file.text, &network),
-            DhcpServer::Dhcpd => dhcpd::ipv6_offer(&file.text, &network),
+            DhcpServer::Builtin => builtin::ipv6_offer(ipv6_text, &network),
+            DhcpServer::Kea => kea::ipv6_offer(ipv6_text, &network),
+            DhcpServer::Dhcpd => dhcpd::ipv6_offer(ipv6_text, &network),
             DhcpServer::Nico | DhcpServer::None => continue,
         };
         let lacks = offer.unwrap_or_default().lacks(&servers);

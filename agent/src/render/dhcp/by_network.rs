@@ -1,4 +1,4 @@
-//! ISC's servers, Kea and dhcpd: their files are rendered with the same values.
+//! The built-in server, Kea and dhcpd: their files are rendered with the same values, which list networks.
 
 use std::net::{Ipv4Addr, Ipv6Addr};
 
@@ -10,10 +10,13 @@ use super::{
     networks::DhcpNetwork,
     options::SiteOptions,
 };
-use crate::render::{DhcpServer, Environment, Templates, config::NetworkConfig, error::RenderError};
+use crate::{
+    parse::DhcpFile,
+    render::{DhcpServer, Environment, TemplateError, Templates, config::NetworkConfig, error::RenderError},
+};
 
 #[derive(Serialize)]
-struct IscContext<'a> {
+struct Context<'a> {
     networks: &'a [DhcpNetwork],
     nameservers: &'a [Ipv4Addr],
     ipv6_networks: &'a [Ipv6Network],
@@ -39,7 +42,7 @@ pub(super) fn render(
 ) -> Result<DhcpFiles, RenderError> {
     let settings = &environment.dhcp;
     let options = SiteOptions::of(config, environment);
-    let context = IscContext {
+    let context = Context {
         networks,
         nameservers: &options.nameservers,
         ipv6_networks,
@@ -55,6 +58,7 @@ pub(super) fn render(
         rebind_secs: settings.rebind.as_secs(),
     };
     let config = match settings.server {
+        DhcpServer::Builtin => return builtin(&context, templates),
         DhcpServer::Dhcpd => templates.render("dhcp/dhcpd.conf.j2", &context)?,
         _ => templates.json("dhcp/kea-dhcp4.json.j2", &context)?,
     };
@@ -65,4 +69,16 @@ pub(super) fn render(
         beside.push(ConfigFile { name: "kea-dhcp6.conf", text: templates.json("dhcp/kea-dhcp6.json.j2", &context)? });
     }
     Ok(DhcpFiles { config, beside })
+}
+
+/// The server reads its file with the same code, so one that it would refuse is never written.
+fn builtin(context: &Context<'_>, templates: &Templates) -> Result<DhcpFiles, RenderError> {
+    const TEMPLATE: &str = "dhcp/builtin.yaml.j2";
+    let config = templates.yaml(TEMPLATE, context)?;
+    DhcpFile::parse(&config).map_err(|error| TemplateError {
+        file: TEMPLATE.to_owned(),
+        line: 0,
+        fault: format!("renders to a file that the DHCP server refuses: {error}"),
+    })?;
+    Ok(DhcpFiles { config, beside: Vec::new() })
 }

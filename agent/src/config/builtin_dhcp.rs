@@ -1,0 +1,39 @@
+//! Where the built-in DHCP server is in HBN. It needs no settings of its own.
+
+use std::path::{Path, PathBuf};
+
+use super::sections::{DhcpSection, HbnSection, under};
+use crate::render::DhcpServer;
+
+/// This directory has the server's program, file and log. HBN shares it with the card's own system.
+pub(crate) const DIRECTORY: &str = "/var/support/dpu-agent";
+/// supervisord knows the server by the name that the settings for dhcpd use too. So each takes the other's place, and
+/// two servers never answer a host.
+pub(crate) const SERVICE: &str = "dpu-agent-dhcpd";
+
+/// Returns the path of the server's file in HBN.
+pub(crate) fn file() -> PathBuf {
+    Path::new(DIRECTORY).join(DhcpServer::Builtin.file_name())
+}
+
+/// Fills in the keys with which the agent finds any other server.
+pub(super) fn complete(dhcp: &mut DhcpSection, hbn: &HbnSection) -> Result<(), String> {
+    let keys = [
+        ("config_file", dhcp.config_file != DhcpSection::default().config_file),
+        ("check", !dhcp.check.is_empty()),
+        ("reload", !dhcp.reload.is_empty()),
+        ("stop", !dhcp.stop.is_empty()),
+        ("status", !dhcp.status.is_empty()),
+        ("requests_file", dhcp.requests_file.is_some()),
+    ];
+    let needless = Vec::from_iter(keys.iter().filter(|(_, is_set)| *is_set).map(|(key, _)| format!("`dhcp.{key}`")));
+    if !needless.is_empty() {
+        return Err(format!("the agent runs the server `builtin` by itself, so remove {}", needless.join(", ")));
+    }
+    if hbn.supervisorctl.is_empty() {
+        return Err("`hbn.supervisorctl` must say how HBN's programs are started, for the server `builtin`".to_owned());
+    }
+    dhcp.config_file = under(&hbn.root_dir, &file());
+    dhcp.status = [&hbn.supervisorctl[..], &["status".to_owned(), SERVICE.to_owned()]].concat();
+    Ok(())
+}
