@@ -15,7 +15,7 @@ use crate::{
     },
     desired::Target,
     hbn::applied_revision,
-    state::FailedTrials,
+    state::{Digest, FailedTrials},
 };
 
 /// Longest time from an apply to the marker's time.
@@ -27,59 +27,70 @@ const STEADY_FOR_PUBLIC_ADDRESSES: Duration = Duration::from_secs(1);
 const FILE_TIME_LAG: Duration = Duration::from_millis(20);
 
 impl Agent {
-    /// After HBN has started, what ran before comes first: the target may be one that fails, or there may be none.
-    /// Only a public address that the controller has taken away does not come back: it would draw another server's traffic.
-    pub(super) async fn restore_after_start(&mut self) {
-        let has_started = !self.dpu.is_verified() && self.dpu.interfaces_recreated();
+    /// Brings the DPU to its target. That comes first even after HBN's start, so that a port which its tenant has closed
+    /// stays closed. If it cannot run, and what runs is not known, the last good configuration comes back.
+    pub(super) async fn converge(&mut self, is_controller_reachable: bool) {
+        let was_verified = self.dpu.is_verified();
+        let was_tried = match self.due_target() {
+            Some(target) => {
+                self.try_target(target, is_controller_reachable).await;
+                true
+            }
+            None => false,
+        };
+        if !was_verified && !self.desired.cuts_off_host() {
+            self.fall_back(was_tried).await;
+        }
+    }
+
+    /// An attempt that fails brings the last good configuration back by itself. Only a public address that the controller
+    /// has taken away must not stay: it would draw another server's traffic.
+    async fn fall_back(&mut self, was_tried: bool) {
         // An intent that could not be stored may have been a cut-off.
-        let Some(marker) = self.dpu.marker().filter(|_| has_started && self.desired.last().is_some()) else { return };
-        if self.desired.target().is_some_and(|target| target.nvue == marker.nvue) {
+        let Some(marker) = self.dpu.marker().filter(|_| self.desired.last().is_some()) else { return };
+        let is_target = self.desired.target().is_some_and(|target| target.nvue == marker.nvue);
+        if is_target || !self.fallbacks.may_try(&(), steady_now()) {
             return;
         }
-        if !marker.duties.quarantine
-            && let Some(former) = marker.versions.as_ref().and_then(|ran| self.desired.without_left_addresses(ran))
-        {
-            return self.restore_as(former).await;
-        }
-        let Some(blank) = self.desired.blank() else { return };
-        if let Err(why) = restore(marker, &blank, &self.applied, &self.settings).await {
-            return tracing::warn!("the last good configuration cannot be brought back: {why}");
-        }
-        tracing::info!("the last good configuration runs again");
-        self.dpu.restored();
-        self.record_hbn();
-        if self.desired.target().is_some() {
-            await_sessions(&self.settings).await;
+        let ran = marker.versions.as_ref().filter(|_| !marker.duties.quarantine);
+        let restored = match ran.and_then(|ran| self.desired.without_left_addresses(ran)) {
+            Some(former) => self.apply_in_any_form(former, false).await.map(drop).map_err(|fault| fault.reason),
+            None if was_tried => return,
+            None => {
+                let Some(blank) = self.desired.blank() else { return };
+                let restored = restore(marker, &blank, &self.applied, &self.settings).await;
+                restored.inspect(|()| self.dpu.restored()).inspect(|()| self.dhcp.reloaded())
+            }
+        };
+        match restored {
+            Ok(()) => {
+                self.fallbacks.reset();
+                tracing::info!("the last good configuration runs again");
+            }
+            Err(why) => {
+                self.fallbacks.failed((), steady_now());
+                tracing::warn!("the last good configuration cannot be brought back: {}", self.desired.redacted(&why));
+            }
         }
     }
 
-    async fn restore_as(&mut self, former: Target) {
-        if let Err(fault) = self.apply_in_any_form(former, false).await {
-            let why = self.desired.redacted(&fault.reason);
-            return tracing::warn!("the last good configuration cannot be brought back: {why}");
-        }
-        tracing::info!("the last good configuration runs again, without the public addresses that have left");
-        await_sessions(&self.settings).await;
-    }
-
-    /// Applies the target to the DPU, if it does not run yet and an attempt is due.
-    pub(super) async fn converge(&mut self, is_controller_reachable: bool) {
-        let Some(target) = self.desired.target() else { return };
+    /// Returns the target, if it does not run yet and an attempt is due.
+    fn due_target(&mut self) -> Option<Target> {
+        let target = self.desired.target()?;
         if self.plan_for(target).is_empty() {
             self.dpu.at_target(&target.files.expected);
-            return self.note_running_templates();
+            self.note_running_templates();
+            return None;
         }
         if let Some(reason) = self.why_not(target) {
-            return self.dpu.failed(self.dpu.is_verified(), reason);
+            self.dpu.failed(self.dpu.is_verified(), reason);
+            return None;
         }
-        if self.waits_for_restart(target) {
-            return;
-        }
-        let what = (target.nvue.clone(), target.dhcp.clone());
-        if !self.retry.may_try(&what, steady_now()) {
-            return;
-        }
-        let target = target.clone();
+        let is_due = !self.waits_for_restart(target) && self.retry.may_try(&attempt(target), steady_now());
+        is_due.then(|| target.clone())
+    }
+
+    async fn try_target(&mut self, target: Target, is_controller_reachable: bool) {
         let fault = match self.apply_in_any_form(target.clone(), is_controller_reachable).await {
             Ok(runs) => {
                 self.retry.reset();
@@ -89,8 +100,11 @@ impl Agent {
             Err(fault) => fault,
         };
         let mut reason = self.desired.redacted(&fault.reason);
-        if fault.cause == Cause::FailedTrial {
-            FailedTrials::note(target.change(), reason.clone(), &self.applied);
+        match fault.cause {
+            Cause::FailedTrial => FailedTrials::note(target.change(), reason.clone(), &self.applied),
+            // Its next trial compares with the sessions of the configuration that is back.
+            Cause::NoSessions => await_sessions(&self.settings).await,
+            _ => (),
         }
         if let Some(other) = is_refusal(&target, &fault).then(|| self.last_resort()).flatten() {
             let runs = self.plan_for(&other).is_empty()
@@ -106,8 +120,12 @@ impl Agent {
         if target.cuts_off_host() && self.representors.are_down() {
             reason += "; the host's representors are down, so it is cut off";
         }
-        let pause = self.retry.failed(what, steady_now());
-        tracing::error!("{reason}; next try in {} s", pause.as_secs_f32());
+        if fault.cause == Cause::NvueAway {
+            tracing::warn!("{reason}; the agent waits for HBN");
+        } else {
+            let pause = self.retry.failed(attempt(&target), steady_now());
+            tracing::error!("{reason}; next try in {} s", pause.as_secs_f32());
+        }
         self.dpu.failed(self.dpu.is_verified(), reason);
         self.release.invalidate_if_unknown();
     }
@@ -127,7 +145,6 @@ impl Agent {
             verified: self.dpu.is_verified(),
             dhcp_on_disk: on_disk(&self.settings, &target.files.dhcp),
             dhcp_in_doubt: !self.dpu.is_verified() && dhcp_in_doubt(&self.applied, self.dpu.marker()),
-            interfaces_recreated: self.dpu.interfaces_recreated(),
         };
         plan(target, &known)
     }
@@ -186,16 +203,23 @@ impl Agent {
             lists_revisions: self.drift.known().is_some(),
             applied: &self.applied,
         };
+        let risks_sessions = !before.verified && before.marker.is_some_and(|marker| marker.underlay != target.underlay);
         let (site, settings) = (&mut self.site, &self.settings);
         let baseline = match plan.replaces_nvue() && !target.cuts_off_host() {
-            true => Baseline::take(settings, is_controller_reachable).await,
+            true => Baseline::take(settings, is_controller_reachable, risks_sessions).await,
             false => Baseline::default(),
         };
         let is_small = before.differs_only_in_public_addresses(target);
         let steady = if is_small { settings.hbn.steady.min(STEADY_FOR_PUBLIC_ADDRESSES) } else { settings.hbn.steady };
         let mut was_hbn_silent = false;
         let prove = async |time| prove(site, settings, &baseline, steady, time, &mut was_hbn_silent).await;
-        let done = apply(plan, target, &before, settings, prove).await;
+        let mut done = apply(plan, target, &before, settings, prove).await;
+        if let Err(fault) = &mut done
+            && fault.cause == Cause::FailedTrial
+            && baseline.needs_sessions
+        {
+            fault.cause = Cause::NoSessions;
+        }
         if was_hbn_silent {
             self.dpu.fell_silent();
         }
@@ -208,6 +232,10 @@ impl Agent {
             false => done.marker.changed_at().and_then(|at: SystemTime| at.checked_sub(LONGEST_CHANGE)),
         };
         applied.into_iter().for_each(|at| drop_stale_startup(&self.settings.hbn, at));
+        if done.changed && !is_small {
+            self.dhcp.reloaded();
+            self.changed_at = Some(steady_now());
+        }
         self.drift.compared(done.changed && !plan.replaces_nvue());
         self.dpu.applied(done.marker, done.changed && !is_small, &target.files.expected, done.runs_since);
         if self.drift.is_on() && plan.verifies_nvue() {
@@ -217,21 +245,16 @@ impl Agent {
             };
             self.drift.verified(revision);
         }
-        self.record_hbn();
         Ok(())
-    }
-
-    /// Tells the next agent whether the DHCP server has to look up HBN's interfaces. That agent may start, after a crash
-    /// or as a new build, when HBN answers again and nothing else shows that it has restarted.
-    pub(super) fn record_hbn(&self) {
-        let recorded = if self.dpu.is_hbn_steady() { self.applied.record_boot() } else { self.applied.forget_boot() };
-        if let Err(error) = recorded {
-            tracing::warn!("the state of HBN cannot be recorded in the state directory: {error}");
-        }
     }
 }
 
 /// Whether another text is worth a try. For a cut-off it is, whatever NVUE has failed at.
 fn is_refusal(target: &Target, fault: &ApplyFault) -> bool {
     fault.cause == Cause::Refused || (fault.cause == Cause::NvueFailed && target.cuts_off_host())
+}
+
+/// Attempts are spaced out as long as these digests stay the same.
+fn attempt(target: &Target) -> (Digest, Option<Digest>) {
+    (target.nvue.clone(), target.dhcp.clone())
 }

@@ -46,44 +46,6 @@ impl Running {
     }
 }
 
-/// HBN's answers, and whether the DHCP server listens on the interfaces that HBN has now.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Hbn {
-    /// HBN answers, and the DHCP server listens on its interfaces.
-    Steady,
-    /// HBN does not answer any more.
-    Silent,
-    /// HBN recreated its interfaces, since it came back or the DPU booted: the DHCP server has yet to look them up.
-    Recreated,
-    /// HBN does not answer any more, and the DHCP server has not looked up the interfaces from before that.
-    SilentAgain,
-}
-
-impl Hbn {
-    /// After a round of probes, in which HBN answered or not.
-    fn probed(self, silent: bool) -> Self {
-        match (self, silent) {
-            (Self::Steady | Self::Silent, true) => Self::Silent,
-            (Self::Recreated | Self::SilentAgain, true) => Self::SilentAgain,
-            (Self::Steady, false) => Self::Steady,
-            // It answers again, so something restarted and its interfaces are new.
-            (Self::Silent | Self::SilentAgain | Self::Recreated, false) => Self::Recreated,
-        }
-    }
-
-    /// After an apply, which includes that the DHCP server looked up its interfaces.
-    fn applied(self) -> Self {
-        match self {
-            Self::Steady | Self::Recreated => Self::Steady,
-            Self::Silent | Self::SilentAgain => Self::Silent,
-        }
-    }
-
-    fn is_silent(self) -> bool {
-        matches!(self, Self::Silent | Self::SilentAgain)
-    }
-}
-
 /// What a round of probes says about HBN, compared with the round before.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Contact {
@@ -98,7 +60,8 @@ pub(super) enum Contact {
 /// What is known of the DPU.
 pub(super) struct Dpu {
     running: Running,
-    hbn: Hbn,
+    /// HBN has not answered the last probes.
+    is_hbn_silent: bool,
     /// When the configuration last changed; it has to settle before the DPU counts as healthy.
     changed: Option<Instant>,
     /// What a healthy DPU shows with what runs.
@@ -109,14 +72,9 @@ pub(super) struct Dpu {
 
 impl Dpu {
     /// For an agent that starts. `changed` is when the marker's change was made, if it may not have settled.
-    pub(super) fn new(
-        marker: Option<Marker>,
-        same_boot: bool,
-        changed: Option<Instant>,
-        expected: Expectations,
-    ) -> Self {
-        let hbn = if same_boot { Hbn::Steady } else { Hbn::Recreated };
-        Self { running: marker.map_or(Running::Nothing, Running::Unverified), hbn, changed, expected, failure: None }
+    pub(super) fn new(marker: Option<Marker>, changed: Option<Instant>, expected: Expectations) -> Self {
+        let running = marker.map_or(Running::Nothing, Running::Unverified);
+        Self { running, is_hbn_silent: false, changed, expected, failure: None }
     }
 
     /// The target runs already. Only a verified marker leads to such a plan, so nothing else changes.
@@ -131,18 +89,16 @@ impl Dpu {
             self.changed = Some(now);
         }
         self.running = Running::Verified(marker);
-        self.hbn = self.hbn.applied();
         self.at_target(expected);
     }
 
-    /// The marker's configuration was brought back after HBN had started: → verified.
+    /// The marker's configuration was brought back: → verified.
     pub(super) fn restored(&mut self) {
         self.change_running(Running::verified);
-        self.hbn = self.hbn.applied();
     }
 
     /// The target could not be applied: → verified if the previous configuration was confirmed to run, else →
-    /// unverified. The probes' expectations stay, and so do interfaces that the DHCP server has yet to look up.
+    /// unverified. The probes' expectations stay.
     pub(super) fn failed(&mut self, former_runs: bool, reason: String) {
         self.change_running(if former_runs { Running::verified } else { Running::invalidated });
         self.failure = Some(reason);
@@ -150,8 +106,7 @@ impl Dpu {
 
     /// A round of probes ended. When HBN returns, it may have lost its configuration: → unverified.
     pub(super) fn probed(&mut self, hbn_unreachable: bool) -> Contact {
-        let was_silent = self.hbn.is_silent();
-        self.hbn = self.hbn.probed(hbn_unreachable);
+        let was_silent = std::mem::replace(&mut self.is_hbn_silent, hbn_unreachable);
         match (was_silent, hbn_unreachable) {
             (_, true) => Contact::Lost,
             (true, false) => {
@@ -165,12 +120,12 @@ impl Dpu {
     /// HBN did not answer during a trial, which can outlast its restart. The next round of probes finds that it has
     /// returned.
     pub(super) fn fell_silent(&mut self) {
-        self.hbn = self.hbn.probed(true);
+        self.is_hbn_silent = true;
     }
 
-    /// HBN runs in a new container, with new interfaces and perhaps without its configuration: → unverified.
+    /// HBN runs in a new container, perhaps without its configuration: → unverified.
     pub(super) fn hbn_replaced(&mut self) {
-        self.hbn = Hbn::Recreated;
+        self.is_hbn_silent = false;
         self.change_running(Running::invalidated);
     }
 
@@ -216,16 +171,6 @@ impl Dpu {
         Runs::of(self.marker(), self.is_verified())
     }
 
-    /// The DHCP server has yet to look up HBN's current interfaces.
-    pub(super) fn interfaces_recreated(&self) -> bool {
-        matches!(self.hbn, Hbn::Recreated | Hbn::SilentAgain)
-    }
-
-    /// Returns true if HBN answers, and the DHCP server listens on the interfaces that HBN has now.
-    pub(super) fn is_hbn_steady(&self) -> bool {
-        self.hbn == Hbn::Steady
-    }
-
     pub(super) fn expected(&self) -> &Expectations {
         &self.expected
     }
@@ -260,8 +205,8 @@ mod tests {
         }
     }
 
-    fn dpu(marker: Option<Marker>, same_boot: bool) -> Dpu {
-        Dpu::new(marker, same_boot, None, Expectations::default())
+    fn dpu(marker: Option<Marker>) -> Dpu {
+        Dpu::new(marker, None, Expectations::default())
     }
 
     fn kind(dpu: &Dpu) -> &'static str {
@@ -293,7 +238,7 @@ mod tests {
             ("HBN was away at first", None, &[returned], "nothing", None),
             ("nothing happened", Some("V1"), &[applied, steady], "verified", Some("V2")),
         ] {
-            let mut dpu = dpu(start.map(marker), true);
+            let mut dpu = dpu(start.map(marker));
             events.iter().for_each(|event| event(&mut dpu));
             let known = dpu.verified_versions().map(|versions| versions.managed_host.as_str());
             assert_eq!((kind(&dpu), known), (end, version), "{case}");
@@ -301,45 +246,9 @@ mod tests {
     }
 
     #[test]
-    fn interfaces_are_recreated_until_an_apply() {
-        // b: boot, s: HBN is silent, h: HBN is heard, a: an apply succeeds, f: one fails, which proves the former.
-        for (events, recreated, silent) in [
-            ("", false, false),
-            ("b", true, false),
-            ("ba", false, false),
-            ("bf", true, false),
-            ("s", false, true),
-            ("sa", false, true),
-            ("sh", true, false),
-            ("sah", true, false),
-            ("sha", false, false),
-            ("bs", true, true),
-            ("bsh", true, false),
-            ("bsa", false, true),
-            ("hh", false, false),
-        ] {
-            let mut dpu = dpu(Some(marker("V1")), !events.starts_with('b'));
-            for event in events.chars() {
-                match event {
-                    's' => {
-                        dpu.probed(true);
-                    }
-                    'h' => {
-                        dpu.probed(false);
-                    }
-                    'a' => dpu.applied(marker("V2"), false, &Expectations::default(), Instant::now()),
-                    'f' => dpu.failed(true, "refused".into()),
-                    _ => (),
-                }
-            }
-            assert_eq!((dpu.interfaces_recreated(), dpu.hbn.is_silent()), (recreated, silent), "{events}");
-        }
-    }
-
-    #[test]
     fn a_change_settles_after_its_time_and_versions_alone_at_once() {
         let (wait, start) = (Duration::from_secs(30), Instant::now());
-        let mut dpu = dpu(Some(marker("V1")), true);
+        let mut dpu = dpu(Some(marker("V1")));
         dpu.applied(marker("V2"), false, &Expectations::default(), start);
         assert_eq!(dpu.settles_in(wait, start), None);
         dpu.applied(marker("V3"), true, &Expectations::default(), start);

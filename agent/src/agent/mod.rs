@@ -2,6 +2,7 @@
 //! the DPU is in [`Dpu`], without I/O; this file does the I/O and reports events to it.
 
 mod converge;
+mod dhcp_watch;
 mod dpu;
 mod drift;
 mod installation;
@@ -31,11 +32,16 @@ use crate::{
     render::{Expectations, HostInterfaces},
     state::{AppliedDir, Digest, FailedTrials, Marker, StatusFile},
 };
+use dhcp_watch::DhcpWatch;
 use dpu::{Contact, Dpu};
 use drift::DriftWatch;
 pub use installation::{Inspected, inspect_installation};
 use pacing::Pacing;
 use phase::Phase;
+
+/// An apply restarts some of HBN's services. For this long after one, a critical alert is looked at again soon.
+const AFTER_CHANGE: Duration = Duration::from_secs(15);
+const PROBE_AGAIN: Duration = Duration::from_secs(2);
 
 /// Keeps one DPU at the configuration that its controller wants.
 pub struct Agent {
@@ -52,6 +58,11 @@ pub struct Agent {
     drift: DriftWatch,
     /// Spaces out the attempts to apply one target.
     retry: Retry<(Digest, Option<Digest>)>,
+    /// Spaces out the attempts to bring the last good configuration back.
+    fallbacks: Retry<()>,
+    dhcp: DhcpWatch,
+    /// This agent has last changed the DPU's configuration at this time.
+    changed_at: Option<Instant>,
     pacing: Pacing,
     /// The last check found that a change had not settled yet.
     was_settling: bool,
@@ -95,6 +106,7 @@ impl Agent {
     pub fn new(settings: Settings) -> Result<Self, AgentError> {
         let state_dir = settings.state_dir.clone();
         std::fs::create_dir_all(&state_dir)
+            .and_then(|()| AppliedDir::new(&state_dir).remove_boot_record())
             .map_err(|source| AgentError::StateDir { path: state_dir.clone(), source })?;
         Ok(Self::open(settings))
     }
@@ -120,6 +132,9 @@ impl Agent {
             applied,
             drift: DriftWatch::new(period.drift_check, steady_now()),
             retry: Retry::new(period.pass, period.longest_backoff),
+            fallbacks: Retry::new(period.pass, period.longest_backoff),
+            dhcp: DhcpWatch::new(&settings),
+            changed_at: None,
             pacing: Pacing::new(),
             was_settling: false,
             running_templates: String::new(),
@@ -152,7 +167,7 @@ impl Agent {
         self.write_status(&findings.report().alerts);
         let reconnect = self.settings.tls.renew && self.site.renew().await;
         Pass {
-            next_in: if reconnect || is_due_again { Duration::ZERO } else { self.next_in() },
+            next_in: if reconnect || is_due_again { Duration::ZERO } else { self.next_in(&findings) },
             healthy: findings.is_healthy(),
         }
     }
@@ -172,39 +187,51 @@ impl Agent {
         self.metadata.serve(self.dpu.verified_versions());
         let is_refused = matches!(fetched.instruction, Instruction::KeepLast);
         self.follow(fetched.instruction).await;
-        if !self.desired.cuts_off_host() {
-            self.install_policy().await;
-            self.restore_after_start().await;
-        }
-        self.look_for_drift().await;
-        self.converge(fetched.reachable).await;
-        if self.desired.cuts_off_host() || !self.policy.is_for(&self.host_interfaces()) {
-            self.install_policy().await;
+        if !self.container.is_away() {
+            self.change_hbn(fetched.reachable).await;
         }
         self.set_representors().await;
         self.metadata.serve(self.dpu.verified_versions());
         let has_moved = fetched.reachable && self.site.relocate(&self.settings, self.dpu.marker()).await;
         let mut findings = self.check().await;
-        self.metadata.listen(&mut findings).await;
         let replaced = self.follow_container();
         let contact = self.dpu.probed(findings.is_hbn_unreachable());
-        if contact != Contact::Steady {
-            self.record_hbn();
-        }
         match contact {
+            Contact::Steady if self.mend_dhcp(&findings).await => findings = self.check().await,
             Contact::Steady => (),
             Contact::Lost => self.release.invalidate(),
             Contact::Returned => {
-                self.release.invalidate();
-                self.policy.invalidate();
+                self.forget_hbn();
                 tracing::info!("HBN answers again; its configuration is verified");
             }
         }
+        self.metadata.listen(&mut findings).await;
         if fetched.reachable {
             self.report(findings.report(), is_refused).await;
             self.metadata.relay(&mut self.site).await;
         }
-        (findings, replaced || has_moved)
+        (findings, replaced || has_moved || contact == Contact::Returned)
+    }
+
+    async fn change_hbn(&mut self, is_controller_reachable: bool) {
+        if !self.desired.cuts_off_host() {
+            self.install_policy().await;
+        }
+        self.look_for_drift().await;
+        self.converge(is_controller_reachable).await;
+        if self.desired.cuts_off_host() || !self.policy.is_for(&self.host_interfaces()) {
+            self.install_policy().await;
+        }
+    }
+
+    /// Starts the DHCP server again if it does not serve the configuration that runs. Returns true if that was tried.
+    async fn mend_dhcp(&mut self, findings: &Findings) -> bool {
+        let Some(marker) = self.dpu.marker().filter(|_| self.dpu.is_verified()) else { return false };
+        let is_due = self.dhcp.is_due(findings, self.dpu.expected().dhcp_served, &self.settings, steady_now());
+        if is_due {
+            self.dhcp.repair(&marker.duties, &self.settings, steady_now()).await;
+        }
+        is_due
     }
 
     /// Waits until the pass after this one is due: at its time, or earlier if the controller announces a change or the
@@ -234,11 +261,11 @@ impl Agent {
         self.pacing.waited(began.elapsed(), due < planned);
     }
 
-    /// A regular pass comes at the DPU's own moment in the period. After an alert or a `NotFound` the whole period passes,
+    /// A regular pass comes at the DPU's own moment in the period. After an error or a `NotFound` the whole period passes,
     /// because retries and the grace before an isolation count on that.
     fn planned_wait(&self, pass: Pass) -> Duration {
         let period = self.settings.period.pass;
-        if pass.next_in != period || !pass.healthy || self.site.is_about_to_isolate() {
+        if pass.next_in != period || self.error().is_some() || self.site.is_about_to_isolate() {
             return pass.next_in;
         }
         Phase::of(&self.settings.machine_id, period).wait(system_now())
@@ -260,6 +287,8 @@ impl Agent {
     /// Makes the next pass retry whatever failed, without a pause.
     pub fn retry_now(&mut self) {
         self.retry.reset();
+        self.fallbacks.reset();
+        self.dhcp.retry_now();
         FailedTrials::forget(&self.applied);
         self.site.retry_now();
     }
@@ -269,12 +298,18 @@ impl Agent {
         let replaced = self.container.was_replaced();
         if replaced {
             self.dpu.hbn_replaced();
-            self.record_hbn();
-            self.policy.invalidate();
-            self.release.invalidate();
-            self.retry.reset();
+            self.forget_hbn();
         }
         replaced
+    }
+
+    /// HBN may have started anew, so what was known of it has to be found again, without a pause.
+    fn forget_hbn(&mut self) {
+        self.policy.invalidate();
+        self.release.invalidate();
+        self.retry.reset();
+        self.fallbacks.reset();
+        self.dhcp.doubt();
     }
 
     /// Updates the target to what the controller wants.
@@ -283,7 +318,9 @@ impl Agent {
         if let (Instruction::Config(response), Some(program)) = (&instruction, &mut self.program) {
             program.follow(response);
         }
-        if let Some(version) = self.release.find(&self.settings).await {
+        if !self.container.is_away()
+            && let Some(version) = self.release.find(&self.settings).await
+        {
             self.desired.set_hbn_version(version);
             self.dpu.rename_uplinks(self.desired.uplinks());
         }
@@ -396,7 +433,7 @@ impl Agent {
             return;
         }
         let public_routing = self.desired.public_routing();
-        let runs = self.dpu.verified_versions();
+        let runs = self.dpu.verified_versions().filter(|_| self.dhcp.fault().is_none());
         let ports = match runs {
             Some(_) => HostPorts::observe(&self.settings).await,
             None => HostPorts::default(),
@@ -451,7 +488,7 @@ impl Agent {
 
     /// Why the desired configuration does not run.
     fn error(&self) -> Option<String> {
-        self.desired.fault().or_else(|| self.dpu.failure().map(str::to_owned))
+        self.desired.fault().or_else(|| self.dpu.failure().or(self.dhcp.fault()).map(str::to_owned))
     }
 
     /// How long the last change still has to settle.
@@ -460,8 +497,11 @@ impl Agent {
     }
 
     /// The next pass starts no later than the last change has settled, so that the site is told at once.
-    fn next_in(&self) -> Duration {
-        let pass = self.settings.period.pass;
+    fn next_in(&self, findings: &Findings) -> Duration {
+        let is_just_changed = self.changed_at.is_some_and(|at| steady_now().duration_since(at) < AFTER_CHANGE);
+        let may_pass =
+            is_just_changed && findings.holds_host_besides(&[Probe::PostConfigCheckWait, Probe::NetworkConfig]);
+        let pass = if may_pass { self.settings.period.pass.min(PROBE_AGAIN) } else { self.settings.period.pass };
         // It may have settled between the check and now.
         self.settles_in().or(self.was_settling.then_some(Duration::ZERO)).map_or(pass, |left| left.min(pass))
     }
@@ -476,7 +516,7 @@ fn known_dpu(settings: &Settings, applied: &AppliedDir) -> Dpu {
         let uplinks = settings.environment().uplinks();
         Expectations { min_links: uplinks.len().min(2), uplinks, ..Expectations::default() }
     });
-    Dpu::new(marker, applied.is_same_boot(), changed, expected)
+    Dpu::new(marker, changed, expected)
 }
 
 /// When the marker's change was made, if the agent was restarted before it had settled.

@@ -17,16 +17,20 @@ pub(crate) struct Baseline {
     peering: Peering,
     /// The controller responds, on a way that NVUE configures.
     has_controller: bool,
+    /// No session is there to compare with, as after HBN's start. So the change has to bring some up.
+    pub(super) needs_sessions: bool,
 }
 
 impl Baseline {
-    /// What works now. `is_controller_reachable` is what this pass's poll has found.
-    pub(crate) async fn take(settings: &Settings, is_controller_reachable: bool) -> Self {
+    /// What works now. `is_controller_reachable` is what this pass's poll has found. If the change
+    /// `risks_sessions`, their absence is no excuse for it.
+    pub(crate) async fn take(settings: &Settings, is_controller_reachable: bool, risks_sessions: bool) -> Self {
         if settings.hbn.confirm.is_zero() {
             return Self::default();
         }
         let has_controller = is_controller_reachable && settings.rpc.vrf.is_none();
-        Self { peering: peering(settings).await.unwrap_or_default(), has_controller }
+        let peering = peering(settings).await.unwrap_or_default();
+        Self { needs_sessions: risks_sessions && peering.lack().is_some(), peering, has_controller }
     }
 }
 
@@ -77,10 +81,12 @@ async fn sample(
     before: &Baseline,
     was_hbn_silent: &mut bool,
 ) -> Result<(), String> {
-    if before.peering != Peering::default() {
+    if before.needs_sessions || before.peering != Peering::default() {
         let sessions = peering(settings).await;
         *was_hbn_silent |= sessions.is_none();
-        if let Some(loss) = before.peering.loss(&sessions.unwrap_or_default()) {
+        let sessions = sessions.unwrap_or_default();
+        if let Some(loss) = before.peering.loss(&sessions).or_else(|| sessions.lack().filter(|_| before.needs_sessions))
+        {
             return Err(loss);
         }
     }

@@ -79,6 +79,7 @@ impl Agent {
         // It may have changed anything.
         self.dpu = super::known_dpu(&self.settings, &self.applied);
         self.policy.invalidate();
+        self.dhcp.doubt();
         pass.next_in = std::time::Duration::ZERO;
         command
     }

@@ -124,7 +124,7 @@ pub(crate) async fn apply(
     Ok(Done { runs_since, revision, ..done })
 }
 
-/// Brings the marker's configuration back after HBN has started. `blank` names the DHCP server's files.
+/// Brings the marker's configuration back. `blank` names the DHCP server's files.
 pub(crate) async fn restore(
     marker: &Marker,
     blank: &Target,

@@ -35,8 +35,12 @@ pub(crate) enum Cause {
     Refused,
     /// NVUE has failed at it, and may not with another one.
     NvueFailed,
+    /// NVUE does not run, as while HBN starts.
+    NvueAway,
     /// It has cut the DPU off from the site.
     FailedTrial,
+    /// No session has come up with it. None was up before either, so the switches may be the cause.
+    NoSessions,
     Other,
 }
 
@@ -50,6 +54,7 @@ impl ApplyFault {
         let cause = match fault {
             NvueFault::Refused { .. } => Cause::Refused,
             NvueFault::Failed { .. } | NvueFault::Aborted { .. } => Cause::NvueFailed,
+            NvueFault::DaemonGone { .. } if !fault.outcome_unknown() => Cause::NvueAway,
             _ => Cause::Other,
         };
         Self { cause, ..self }

@@ -11,8 +11,6 @@ pub(crate) struct KnownState<'a> {
     pub(crate) dhcp_on_disk: bool,
     /// A change was neither completed nor undone: the DHCP server may run with other files than those on disk.
     pub(crate) dhcp_in_doubt: bool,
-    /// HBN was unreachable, or the DPU booted: the DHCP server may listen on interfaces that no longer exist.
-    pub(crate) interfaces_recreated: bool,
 }
 
 /// What there is to do. Nothing is the common case.
@@ -59,7 +57,7 @@ impl Plan {
 
 /// What has to be done so that the DPU runs the target.
 pub(crate) fn plan(target: &Target, known: &KnownState<'_>) -> Plan {
-    let KnownState { marker, verified, dhcp_on_disk, dhcp_in_doubt, interfaces_recreated } = *known;
+    let KnownState { marker, verified, dhcp_on_disk, dhcp_in_doubt } = *known;
     let nvue = match marker {
         Some(marker) if marker.nvue == target.nvue => {
             if verified {
@@ -72,7 +70,7 @@ pub(crate) fn plan(target: &Target, known: &KnownState<'_>) -> Plan {
     };
     let differs = !dhcp_on_disk || marker.is_none_or(|marker| marker.dhcp != target.dhcp);
     let dhcp = match &target.files.dhcp {
-        Dhcp::Serve(_) if differs || dhcp_in_doubt || interfaces_recreated => DhcpStep::Install,
+        Dhcp::Serve(_) if differs || dhcp_in_doubt => DhcpStep::Install,
         // The files do not show whether somebody started a server that must not run.
         Dhcp::Stop(_) if differs || !verified => DhcpStep::Stop,
         _ => DhcpStep::Keep,
@@ -143,32 +141,9 @@ mod tests {
             ("not ours", target("a", Dhcp::Unmanaged, 1), None, true, true, (N::Replace, D::Keep, true)),
         ] {
             let marker = runs.map(marker);
-            let known = KnownState {
-                marker: marker.as_ref(),
-                verified,
-                dhcp_on_disk,
-                dhcp_in_doubt: false,
-                interfaces_recreated: false,
-            };
+            let known = KnownState { marker: marker.as_ref(), verified, dhcp_on_disk, dhcp_in_doubt: false };
             let (nvue, dhcp, acknowledge) = expected;
             assert_eq!(plan(&target, &known), Plan { nvue, dhcp, acknowledge }, "{case}");
-        }
-    }
-
-    #[test]
-    fn a_server_that_serves_follows_recreated_interfaces() {
-        for (target, dhcp) in
-            [(target("a", serve("1"), 1), DhcpStep::Install), (target("a", Dhcp::Unmanaged, 1), DhcpStep::Keep)]
-        {
-            let marker = marker(&target);
-            let known = KnownState {
-                marker: Some(&marker),
-                verified: false,
-                dhcp_on_disk: true,
-                dhcp_in_doubt: false,
-                interfaces_recreated: true,
-            };
-            assert_eq!(plan(&target, &known), Plan { nvue: NvueStep::Verify, dhcp, acknowledge: false });
         }
     }
 }

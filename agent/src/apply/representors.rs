@@ -24,10 +24,15 @@ pub(super) fn is_virtual(name: &str) -> bool {
     name.strip_prefix("pf0vf").is_some_and(|number| number.parse::<u16>().is_ok())
 }
 
+fn is_of_host(name: &str) -> bool {
+    let function = name.strip_prefix("pf0").or(name.strip_prefix("pf1")).unwrap_or_default();
+    function == "hpf" || function.strip_prefix("vf").is_some_and(|number| number.parse::<u16>().is_ok())
+}
+
 impl Representors {
-    /// Sets all down.
+    /// Sets all down, also those of the host's second port, which no configuration uses.
     pub(crate) async fn cut_off(&mut self, hbn: &HbnSection) {
-        let found = self.bring(hbn, |name| (name == "pf0hpf" || is_virtual(name)).then_some(false)).await;
+        let found = self.bring(hbn, |name| is_of_host(name).then_some(false)).await;
         self.are_down = found > 0 && self.failed.is_empty();
     }
 

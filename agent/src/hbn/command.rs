@@ -38,12 +38,22 @@ impl CommandOutput {
         }
     }
 
-    /// How it ended: its exit status and the first line that it printed.
+    /// How it ended: its exit status and the line that most likely says why.
     pub(crate) fn ending(&self) -> String {
         let printed = self.both();
-        let line = printed.lines().map(str::trim).find(|line| !line.is_empty()).unwrap_or_default();
+        let line = reason_in(&printed).unwrap_or_default();
         if line.is_empty() { self.status.to_string() } else { format!("{}: {}", self.status, excerpt(line)) }
     }
+}
+
+/// Returns the first line of a program that is not dhcpd's banner. `crictl` wraps programs, and begins with warnings, so
+/// its own last line counts only if there is no other.
+fn reason_in(printed: &str) -> Option<&str> {
+    const BANNER: [&str; 4] = ["Internet Systems Consortium", "Copyright ", "All rights reserved", "For info, please"];
+    const OF_CRICTL: [&str; 4] = ["WARN[", "ERRO[", "FATA[", "time=\""];
+    let begins_with = |line: &str, starts: &[&str]| starts.iter().any(|start| line.starts_with(start));
+    let lines = || printed.lines().map(str::trim).filter(|line| !line.is_empty());
+    lines().find(|line| !begins_with(line, &BANNER) && !begins_with(line, &OF_CRICTL)).or_else(|| lines().next_back())
 }
 
 /// What a command printed, or why it did not run to its end.
@@ -172,6 +182,22 @@ async fn read(pipe: Option<impl tokio::io::AsyncRead + Unpin>) -> std::io::Resul
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_failure_is_quoted_by_its_reason() {
+        let warning = "WARN[0000] runtime connect using default endpoints";
+        let banner = "Internet Systems Consortium DHCP Server 4.4.3-P1\nCopyright 2004-2022\nAll rights reserved.";
+        for (printed, reason) in [
+            ("\nfirst\nsecond".to_owned(), "first"),
+            (
+                format!("{warning}\n{banner}\nline 3: semicolon expected.\nFATA[0000] exit code 1"),
+                "line 3: semicolon expected.",
+            ),
+            (format!("{warning}\nFATA[0000] no such container"), "FATA[0000] no such container"),
+        ] {
+            assert_eq!(reason_in(&printed), Some(reason));
+        }
+    }
 
     fn shell(script: &str) -> Vec<String> {
         ["sh", "-c", script].map(String::from).to_vec()

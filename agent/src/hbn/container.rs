@@ -11,15 +11,22 @@ use crate::{
 pub(crate) struct HbnContainer {
     /// The settings as they were configured, if a command has the placeholder.
     configured: Option<Box<Settings>>,
-    /// The container that ran last.
+    /// The container that runs, as far as that is known.
     id: Option<String>,
-    /// Another one has taken its place since [`was_replaced`](Self::was_replaced).
+    has_looked: bool,
+    /// That container has been found since [`was_replaced`](Self::was_replaced), after another one or none.
     replaced: bool,
 }
 
 impl HbnContainer {
     pub(crate) fn new(settings: &Settings) -> Self {
-        Self { configured: settings.names_container().then(|| Box::new(settings.clone())), id: None, replaced: false }
+        let configured = settings.names_container().then(|| Box::new(settings.clone()));
+        Self { configured, id: None, has_looked: false, replaced: false }
+    }
+
+    /// Returns true if the commands need a container, and none is known to run.
+    pub(crate) fn is_away(&self) -> bool {
+        self.configured.is_some() && self.id.is_none()
     }
 
     /// Whether HBN runs in another container than at the last call. A new one may have lost its configuration.
@@ -31,15 +38,25 @@ impl HbnContainer {
     pub(crate) async fn look_up(&mut self, settings: &mut Settings) -> Option<CommandResult> {
         let crictl = Some(&settings.health.crictl).filter(|crictl| !crictl.is_empty())?;
         let listing = run(crictl, &["ps", "-o", "json"], settings.hbn.command_timeout).await;
-        let listed = listing.as_ref().ok().and_then(|output| containers(&output.stdout).ok()).unwrap_or_default();
-        let container = running(&listed, &settings.health.container);
-        if let Some(id) = container.map(|container| &container.id).filter(|id| self.id.as_ref() != Some(id)) {
-            tracing::info!("{} is container {id}", settings.health.container);
-            if let Some(configured) = &self.configured {
-                *settings = configured.in_container(id);
+        let name = settings.health.container.clone();
+        let is_first_look = !std::mem::replace(&mut self.has_looked, true);
+        // A listing that fails says nothing about the container.
+        let listed = listing.as_ref().ok().and_then(|output| containers(&output.stdout).ok());
+        let id = listed.map_or_else(|| self.id.clone(), |all| running(&all, &name).map(|found| found.id.clone()));
+        match &id {
+            Some(new) if id != self.id => {
+                tracing::info!("{name} is container {new}");
+                if let Some(configured) = &self.configured {
+                    *settings = configured.in_container(new);
+                }
+                self.replaced |= !is_first_look;
             }
-            self.replaced |= self.id.replace(id.clone()).is_some();
+            None if self.configured.is_some() && (is_first_look || self.id.is_some()) => {
+                tracing::info!("no container {name} is found, so the agent waits for HBN");
+            }
+            _ => (),
         }
+        self.id = id;
         Some(listing)
     }
 }

@@ -80,6 +80,14 @@ impl Peering {
         Self { uplinks: established(reading, uplinks), has_evpn }
     }
 
+    /// Says what keeps these sessions from connecting the DPU to its site, if anything does.
+    pub(crate) fn lack(&self) -> Option<String> {
+        if self.uplinks.is_empty() {
+            return Some("no BGP session on any uplink".to_owned());
+        }
+        Self { has_evpn: true, ..Self::default() }.loss(self)
+    }
+
     /// What `later` lacks of this, if anything.
     pub(crate) fn loss(&self, later: &Self) -> Option<String> {
         let missing: Vec<&str> = self.uplinks.difference(&later.uplinks).map(String::as_str).collect();

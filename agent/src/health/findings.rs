@@ -120,6 +120,17 @@ impl Findings {
         self.report.alerts.iter().any(|alert| alert.id == probe.id())
     }
 
+    /// Returns true if a probe has succeeded, for any target.
+    pub(crate) fn has_any_success(&self, probe: Probe) -> bool {
+        self.report.successes.iter().any(|it| it.id == probe.id())
+    }
+
+    /// Returns true if an alert keeps the host in its state, other than one of these probes.
+    pub(crate) fn holds_host_besides(&self, probes: &[Probe]) -> bool {
+        let others = self.report.alerts.iter().filter(|alert| !probes.iter().any(|probe| probe.id() == alert.id));
+        others.flat_map(|alert| &alert.classifications).any(|class| class == PREVENT_HOST_STATE_CHANGES)
+    }
+
     /// Whether a probe has succeeded for a target.
     pub(super) fn has_success(&self, probe: Probe, target: &str) -> bool {
         self.report.successes.iter().any(|it| it.id == probe.id() && it.target.as_deref() == Some(target))

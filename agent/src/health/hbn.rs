@@ -15,7 +15,8 @@ pub(super) fn judge_container(result: &CommandResult, name: &str, findings: &mut
     let listed = text_of(result, |_| false).and_then(|text| containers(text).map_err(|fault| fault.to_string()));
     match listed {
         Ok(all) if running(&all, name).is_some() => findings.success(Probe::ContainerExists, None),
-        Ok(_) => findings.hbn_unreachable(Probe::ContainerExists, format!("No container {name} runs")),
+        Ok(_) => findings
+            .hbn_unreachable(Probe::ContainerExists, format!("No container {name} runs, so the agent waits for HBN")),
         Err(why) => {
             findings.hbn_unreachable(Probe::ContainerExists, format!("Containers cannot be listed: {why}"));
         }

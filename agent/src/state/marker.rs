@@ -74,9 +74,6 @@ impl From<&Acknowledgement> for Versions {
     }
 }
 
-/// The kernel's id of the current boot.
-const BOOT_ID: &str = "/proc/sys/kernel/random/boot_id";
-
 /// The directory of the marker, of the NVUE text that it describes, and of notes about changes.
 pub(crate) struct AppliedDir {
     directory: PathBuf,
@@ -138,23 +135,8 @@ impl AppliedDir {
         self.file(note.file()).metadata().ok()?.modified().ok()?.elapsed().ok()
     }
 
-    /// Whether the DPU has not booted since [`record_boot`](Self::record_boot); a kernel without boot ids counts as not booted.
-    pub(crate) fn is_same_boot(&self) -> bool {
-        let recorded = types::read_file(&self.directory.join("boot"), crate::MAX_FILE_BYTES).ok();
-        types::read_file(BOOT_ID.as_ref(), crate::MAX_FILE_BYTES)
-            .map_or(true, |now| recorded.is_some_and(|recorded| recorded == now))
-    }
-
-    /// Records that the running configuration was applied in the current boot.
-    pub(crate) fn record_boot(&self) -> io::Result<()> {
-        match types::read_file(BOOT_ID.as_ref(), crate::MAX_FILE_BYTES) {
-            Ok(now) if !self.is_same_boot() => write_private(&self.directory.join("boot"), &now),
-            _ => Ok(()),
-        }
-    }
-
-    /// Makes the next agent start as after a boot.
-    pub(crate) fn forget_boot(&self) -> io::Result<()> {
+    /// Removes the record of HBN's restarts that releases up to 0.6.0 keep. It would be outdated after a rollback to one.
+    pub(crate) fn remove_boot_record(&self) -> io::Result<()> {
         remove(&self.directory.join("boot"))
     }
 
