@@ -192,8 +192,14 @@ impl Agent {
     }
 
     async fn apply_once(&mut self, target: &Target, is_controller_reachable: bool) -> Result<(), ApplyFault> {
-        if self.keeps_former {
-            Box::pin(keep_former(&self.settings, &self.applied, self.dpu.marker().is_some())).await;
+        if self.keeps_former
+            && let Err(why) = Box::pin(keep_former(&self.settings, &self.applied, self.dpu.marker().is_some())).await
+        {
+            let reason = format!("the card's own configuration cannot be kept: {why}");
+            if !target.cuts_off_host() {
+                return Err(ApplyFault::new(reason, false));
+            }
+            tracing::error!("{reason}; the host is cut off all the same");
         }
         let (plan, began) = (self.plan_for(target), system_now());
         tracing::debug!(?plan, nvue = target.nvue.short(), "applying");

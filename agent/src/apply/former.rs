@@ -9,7 +9,8 @@ use super::policy::load_policy_files;
 use crate::{
     Settings,
     config::HbnSection,
-    hbn::applied_configuration,
+    hbn::{applied_configuration, foreign_files, generated_files},
+    parse::nv_document,
     render::DhcpServer,
     state::{AppliedDir, Note, remove, write_private, write_public},
 };
@@ -19,32 +20,40 @@ const APPLIED: &str = "applied.yaml";
 const STARTUP: &str = "startup.yaml";
 const POLICY: &str = "policy.rules";
 const DHCP: &str = "dhcp.conf";
+const DHCP_SERVICE: &str = "dhcp-service.conf";
+/// This file has what `nv config show` printed after a check's last sample. It is not there while one is being applied.
+const SAMPLE: &str = "sample.yaml";
+
+/// All samples of a check have this loopback address, which is reserved for documentation.
+pub(crate) const SAMPLE_LOOPBACK: &str = "192.0.2.1";
 
 /// A directory of files that only root can read, because they have the owner's secrets.
 pub(crate) struct FormerCopy {
     directory: PathBuf,
 }
 
-/// Keeps what the card has, unless an agent has changed it already. A failure is only logged, because the DPU has to
-/// follow its site in any case.
-pub(crate) async fn keep_former(settings: &Settings, applied: &AppliedDir, has_marker: bool) {
+/// Keeps what the card has, unless an agent has changed it already. Fails if a file cannot be copied. If only NVUE does
+/// not show its configuration, that is logged: its files have the same, and the DPU has to follow its site.
+pub(crate) async fn keep_former(settings: &Settings, applied: &AppliedDir, has_marker: bool) -> Result<(), String> {
     let former = FormerCopy { directory: settings.state_dir.join("former") };
     let is_first = !has_marker && !applied.notes(Note::Applying) && !former.exists();
     let of_check = FormerCopy::before_check(&settings.state_dir);
-    let kept = if of_check.exists() {
+    let as_text = |error: io::Error| format!("cannot move {}: {error}", of_check.directory.display());
+    if of_check.exists() {
         // A check was killed, so the card may run a sample. No later check may put its copy over a site's configuration.
-        let moved = if is_first { of_check.move_to(&former) } else { of_check.discard() };
-        moved.map_err(|error| error.to_string())
-    } else if is_first {
-        former.save(settings).await
-    } else {
-        return;
-    };
-    match kept {
-        Ok(()) if is_first => tracing::info!("the card's configuration is kept in {}", former.directory.display()),
-        Ok(()) => (),
-        Err(why) => tracing::warn!("the copy in {} is not complete: {why}", former.directory.display()),
+        if is_first && of_check.is_outdated(&settings.hbn).await != Ok(true) {
+            return of_check.move_to(&former).map_err(as_text);
+        }
+        of_check.set_aside().map_err(as_text)?;
     }
+    if is_first {
+        former.save_files(settings)?;
+        match former.save_shown(&settings.hbn).await {
+            Ok(()) => tracing::info!("the card's configuration is kept in {}", former.directory.display()),
+            Err(why) => tracing::warn!("the copy in {} is not complete: {why}", former.directory.display()),
+        }
+    }
+    Ok(())
 }
 
 impl FormerCopy {
@@ -61,9 +70,19 @@ impl FormerCopy {
         self.directory.join(APPLIED).exists()
     }
 
-    /// Copies the card's configuration. A file that an earlier attempt has copied is kept.
+    /// Copies the card's configuration.
     pub(crate) async fn save(&self, settings: &Settings) -> Result<(), String> {
-        let mut files = vec![(STARTUP, settings.hbn.startup_file_here())];
+        self.save_files(settings)?;
+        self.save_shown(&settings.hbn).await
+    }
+
+    /// Copies each file that an apply overwrites. One that an earlier attempt has copied is kept.
+    fn save_files(&self, settings: &Settings) -> Result<(), String> {
+        let mut files = generated_files(&settings.hbn);
+        files.push((STARTUP, settings.hbn.startup_file_here()));
+        if settings.dhcp.server == DhcpServer::Builtin {
+            files.push((DHCP_SERVICE, settings.hbn.dhcp_service_file_here()));
+        }
         if settings.dhcp.server != DhcpServer::None {
             files.push((DHCP, settings.dhcp.config_file.clone()));
         }
@@ -74,7 +93,49 @@ impl FormerCopy {
                 self.write(name, &bytes)?;
             }
         }
-        self.write(APPLIED, applied_configuration(&settings.hbn).await?.as_bytes())
+        Ok(())
+    }
+
+    async fn save_shown(&self, hbn: &HbnSection) -> Result<(), String> {
+        self.write(APPLIED, applied_configuration(hbn).await?.as_bytes())
+    }
+
+    /// Records that a check is about to apply something.
+    pub(crate) fn forget_sample(&self) {
+        // If the record stays, the copy counts as outdated, and is kept.
+        let _ = remove(&self.directory.join(SAMPLE));
+    }
+
+    /// Records the sample that runs. Without the record, any sample is taken for the check's own.
+    pub(crate) async fn note_sample(&self, hbn: &HbnSection) {
+        if let Ok(shown) = applied_configuration(hbn).await {
+            let _ = self.write(SAMPLE, shown.as_bytes());
+        }
+    }
+
+    /// Returns true if somebody else has configured the card since a check has made this copy.
+    pub(crate) async fn is_outdated(&self, hbn: &HbnSection) -> Result<bool, String> {
+        if foreign_files(hbn).is_some() {
+            return Ok(true);
+        }
+        let shown = applied_configuration(hbn).await?;
+        let is_sample = match types::read_text(&self.directory.join(SAMPLE), crate::MAX_FILE_BYTES) {
+            Ok(sample) => is_same_configuration(&shown, &sample),
+            Err(_) => shown.contains(&format!("{SAMPLE_LOOPBACK}/32")),
+        };
+        Ok(!is_sample && !is_same_configuration(&shown, &self.applied()?))
+    }
+
+    /// Returns true if NVUE shows the configuration of this copy.
+    pub(crate) async fn runs(&self, hbn: &HbnSection) -> Result<bool, String> {
+        Ok(is_same_configuration(&applied_configuration(hbn).await?, &self.applied()?))
+    }
+
+    /// Moves the copy to where nothing puts it back from, and returns that directory.
+    pub(crate) fn set_aside(&self) -> io::Result<PathBuf> {
+        let aside = Self { directory: self.directory.with_extension("outdated") };
+        self.move_to(&aside)?;
+        Ok(aside.directory)
     }
 
     /// Copies the agent's policy file, which a card has only if an agent has run there.
@@ -91,8 +152,14 @@ impl FormerCopy {
         types::read_text(&self.directory.join(STARTUP), crate::MAX_FILE_BYTES).ok()
     }
 
-    /// NVUE may save whatever it applies, so its file may have changed.
-    pub(crate) fn put_startup_back(&self, hbn: &HbnSection) -> Result<(), String> {
+    /// Restores the files that NVUE writes. It may save whatever it applies, so `startup.yaml` is one of them.
+    pub(crate) fn put_files_back(&self, hbn: &HbnSection) -> Result<(), String> {
+        for (name, path) in generated_files(hbn) {
+            // FRR needs one that NVUE has added.
+            if self.directory.join(name).exists() {
+                self.put_back(name, &path, write_public)?;
+            }
+        }
         self.put_back(STARTUP, &hbn.startup_file_here(), write_private)
     }
 
@@ -126,17 +193,22 @@ impl FormerCopy {
         if kept == read(path)? {
             return Ok(());
         }
-        let written = match kept {
-            Some(bytes) => write(path, &bytes),
+        let written = match &kept {
+            Some(bytes) => write(path, bytes),
             None => remove(path),
         };
-        written.map_err(|error| failed("restore", path, &error))
+        written.map_err(|error| failed("restore", path, &error))?;
+        if kept == read(path)? { Ok(()) } else { Err(format!("{} differs from its copy", path.display())) }
     }
 
     fn write(&self, name: &str, bytes: &[u8]) -> Result<(), String> {
         let path = self.directory.join(name);
         write_private(&path, bytes).map_err(|error| failed("write", &path, &error))
     }
+}
+
+fn is_same_configuration(one: &str, other: &str) -> bool {
+    nv_document(one).is_ok_and(|one| nv_document(other).is_ok_and(|other| one.entries == other.entries))
 }
 
 /// Returns `None` if there is no such file.

@@ -45,7 +45,7 @@ pub(crate) enum Cause {
 }
 
 impl ApplyFault {
-    pub(super) fn new(reason: String, former_runs: bool) -> Self {
+    pub(crate) fn new(reason: String, former_runs: bool) -> Self {
         Self { reason, former_runs, cause: Cause::Other }
     }
 

@@ -13,8 +13,8 @@ use crate::{
     Settings,
     apply::{FormerCopy, Nvue, NvueDone, ReplaceOptions, install_policy},
     desired::Target,
-    hbn::{applied_configuration, recorded},
-    parse::{Diff, nv_document},
+    hbn::{foreign_files, recorded},
+    parse::Diff,
     render::{Environment, HbnVersion, Templates, policy_of},
 };
 
@@ -26,6 +26,9 @@ const TRIAL_TIME: Duration = Duration::from_secs(120);
 
 /// Saves the card's configuration, and makes sure that NVUE would take it back.
 pub(super) async fn save(copy: &FormerCopy, nvue: &Nvue<'_>, settings: &Settings) -> Result<(), CardError> {
+    if let Some(files) = foreign_files(&settings.hbn) {
+        return Err(CardError::OutsideNvue(files));
+    }
     let saved = save_and_rehearse(copy, nvue, settings).await;
     if saved.is_err() {
         // A copy that stays is put back by the next check, which changes nothing.
@@ -64,19 +67,28 @@ fn hides_secrets(shown: &str) -> bool {
     values.any(|value| value.starts_with("$nvsec$") || (!value.is_empty() && value.bytes().all(|byte| byte == b'*')))
 }
 
-/// Makes the card run its own configuration and policy again, and then discards the copy.
+/// Makes the card run its own configuration and policy again, and then discards the copy. What somebody else has
+/// configured since stays.
 pub(super) async fn put_back(
     copy: &FormerCopy,
     nvue: &Nvue<'_>,
     settings: &Settings,
     environment: &Environment,
 ) -> Result<(), CardError> {
+    let not_back = |why| CardError::NotPutBack { why, copy: copy.directory().to_owned() };
+    if copy.is_outdated(&settings.hbn).await.map_err(not_back)? {
+        copy.put_policy_back(&settings.hbn).await.map_err(not_back)?;
+        return Err(copy.set_aside().map_or_else(|error| not_back(error.to_string()), CardError::Outdated));
+    }
     // NVUE installs the policy files with its own lists, so they come first.
     let policy = copy.put_policy_back(&settings.hbn).await;
     let configuration = put_nvue_back(copy, nvue, settings, environment).await;
-    let startup = copy.put_startup_back(&settings.hbn);
-    let done = configuration.and(policy).and(startup).and_then(|()| copy.discard().map_err(|error| error.to_string()));
-    done.map_err(|why| CardError::NotPutBack { why, copy: copy.directory().to_owned() })
+    let files = copy.put_files_back(&settings.hbn);
+    configuration
+        .and(policy)
+        .and(files)
+        .and_then(|()| copy.discard().map_err(|error| error.to_string()))
+        .map_err(not_back)
 }
 
 async fn put_nvue_back(
@@ -85,15 +97,15 @@ async fn put_nvue_back(
     settings: &Settings,
     environment: &Environment,
 ) -> Result<(), String> {
+    tracing::info!("the card's own configuration is put back");
+    copy.forget_sample();
     let replaced = nvue.replace(&text_to_put_back(copy)?, ReplaceOptions { at_once: true, ..Default::default() }).await;
     replaced.map_err(|_| "NVUE has not confirmed that it runs")?;
     if environment.hbn_version.as_ref().is_none_or(|version| *version < HbnVersion::reliable_offload()) {
         nvue.restart_offload().await;
     }
     nvue.after_apply().await;
-    let entries = |text: &str| nv_document(text).ok().map(|document| document.entries);
-    let now = entries(&applied_configuration(&settings.hbn).await?);
-    if now.is_none() || now != entries(&copy.applied()?) {
+    if !copy.runs(&settings.hbn).await? {
         return Err("`nv config show` prints another configuration than before".into());
     }
     Ok(())
@@ -116,6 +128,7 @@ pub(super) async fn trial(
         return CardRow::not_checked(TRIAL, "NVUE takes no sample");
     };
     let nvue = offers.nvue;
+    offers.copy.forget_sample();
     let tried = async {
         match nvue.replace(&file, ReplaceOptions { trial: Some(TRIAL_TIME), ..Default::default() }).await {
             Ok(NvueDone::OnTrial) => nvue.roll_back().await.map(|()| NvueDone::OnTrial),
@@ -124,6 +137,9 @@ pub(super) async fn trial(
     };
     let (done, calls) = recorded(Box::pin(tried)).await;
     offers.exchanges.push(Exchange { subject: TRIAL, file, calls });
+    if done.is_ok() {
+        offers.copy.note_sample(offers.hbn).await;
+    }
     match done {
         Ok(NvueDone::OnTrial) => CardRow::new(TRIAL, RowOutcome::Accepted, ""),
         Ok(NvueDone::Unchanged) => CardRow::not_checked(TRIAL, "NVUE takes only one sample"),

@@ -1,4 +1,4 @@
-//! Lets the DHCP server check the samples' files. No server is started, and its own files stay as they are.
+//! Lets the DHCP server check the samples' files. No host is answered, and the server's own files stay as they are.
 
 use std::path::Path;
 
@@ -8,18 +8,23 @@ use super::{
 };
 use crate::{
     Settings,
-    apply::{DhcpFault, DhcpService},
+    apply::{DhcpFault, DhcpService, copy_own_program},
+    config::under,
     desired::Target,
     hbn::run,
     render::{Dhcp, DhcpServer},
     state::{remove, write_public},
 };
 
+const BUILTIN: &str = "built-in DHCP server";
 const IPV4: &str = "DHCP server's files";
 const IPV6: &str = "DHCPv6 server's file";
 
 /// Returns no row if the agent manages no server, or has no command that checks its files.
 pub(super) async fn rows(settings: &Settings, targets: &[(Sample, Target)]) -> Vec<CardRow> {
+    if settings.dhcp.server == DhcpServer::Builtin {
+        return vec![builtin(settings, targets).await];
+    }
     if settings.dhcp.server == DhcpServer::None || settings.dhcp.check.is_empty() {
         return Vec::new();
     }
@@ -34,6 +39,38 @@ pub(super) async fn rows(settings: &Settings, targets: &[(Sample, Target)]) -> V
     rows
 }
 
+/// Starts a copy of this program in HBN, as far as it goes before it answers anybody.
+async fn builtin(settings: &Settings, targets: &[(Sample, Target)]) -> CardRow {
+    let hbn = &settings.hbn;
+    if let Some(missing) = hbn.dhcp_service_file_here().parent().filter(|directory| !directory.is_dir()) {
+        return CardRow::missing(BUILTIN, &format!("there is no directory {}", missing.display()), true);
+    }
+    let directory = hbn.nvue_file.with_file_name("dpu-agent-check");
+    let [program, file] = ["dhcp-server", DhcpServer::Builtin.file_name()].map(|name| directory.join(name));
+    let mut command = hbn.command(&[], "dhcp-server");
+    let Some(last) = command.last_mut() else {
+        return CardRow::not_checked(BUILTIN, "`hbn.nv` does not show how to run a program in HBN");
+    };
+    *last = program.display().to_string();
+    let sample = targets.iter().find(|(sample, _)| *sample == Sample::Ipv6);
+    let text = sample.and_then(|(_, target)| target.files.dhcp.files()).map_or("", |files| &files.config);
+
+    let here = |path: &Path| under(&hbn.root_dir, path);
+    let row = match copy_own_program(&here(&program)).and_then(|()| write_public(&here(&file), text.as_bytes())) {
+        Ok(()) => {
+            match run(&command, &["dhcp-server", "--check", &file.to_string_lossy()], hbn.command_timeout).await {
+                Ok(output) if output.success() => CardRow::new(BUILTIN, RowOutcome::Accepted, ""),
+                Ok(output) => CardRow::new(BUILTIN, RowOutcome::Refused, &output.ending()),
+                Err(fault) => CardRow::new(BUILTIN, RowOutcome::Refused, &fault.to_string()),
+            }
+        }
+        Err(error) => CardRow::not_checked(BUILTIN, &format!("cannot write {}: {error}", here(&directory).display())),
+    };
+    // A directory that stays does no harm, because nothing else reads it.
+    let _ = std::fs::remove_dir_all(here(&directory));
+    row
+}
+
 async fn ipv4(settings: &Settings, targets: &[(Sample, Target)]) -> CardRow {
     let mut checked: Vec<&str> = Vec::new();
     for (sample, target) in targets {
@@ -45,6 +82,7 @@ async fn ipv4(settings: &Settings, targets: &[(Sample, Target)]) -> CardRow {
         match DhcpService::new(settings).check(&target.files.dhcp).await {
             Ok(()) => (),
             Err(fault @ DhcpFault::File { .. }) => return CardRow::not_checked(IPV4, &fault.to_string()),
+            Err(fault @ DhcpFault::Missing { .. }) => return CardRow::missing(IPV4, &fault.to_string(), true),
             Err(fault) => return CardRow::new(IPV4, RowOutcome::Refused, &format!("{}: {fault}", sample.name())),
         }
     }

@@ -7,7 +7,7 @@ use super::{
     samples::Sample,
 };
 use crate::{
-    apply::{Nvue, NvueDone, NvueFault, ReplaceOptions},
+    apply::{FormerCopy, Nvue, NvueDone, NvueFault, ReplaceOptions},
     config::HbnSection,
     desired::Target,
     hbn::{recorded, run},
@@ -42,6 +42,7 @@ impl Answer {
 pub(super) struct Offers<'a> {
     pub(super) nvue: &'a Nvue<'a>,
     pub(super) hbn: &'a HbnSection,
+    pub(super) copy: &'a FormerCopy,
     /// If this is given, files are applied, without the sessions on these uplinks.
     pub(super) applies_without: Option<&'a [String]>,
     pub(super) is_interrupted: &'a AtomicBool,
@@ -71,6 +72,10 @@ impl Offers<'_> {
             let Some(file) = self.file_of(&target) else {
                 return Answer::NotChecked("its sessions with the switches cannot be left out".into());
             };
+            if self.applies_without.is_some() {
+                tracing::info!("applying the sample `{}`", sample.name());
+                self.copy.forget_sample();
+            }
             let (taken, calls) = recorded(Box::pin(self.offer(&file))).await;
             self.exchanges.push(Exchange { subject: sample.name(), file, calls });
             let fault = match taken {
@@ -103,6 +108,7 @@ impl Offers<'_> {
         }
         let done = self.nvue.replace(file, ReplaceOptions::default()).await?;
         self.nvue.after_apply().await;
+        self.copy.note_sample(self.hbn).await;
         // Only the record needs what these two print.
         let acltool = self.hbn.command(&self.hbn.acltool, crate::apply::ACLTOOL);
         let _ = run(&self.hbn.vtysh, &["-c", "show running-config"], self.hbn.command_timeout).await;

@@ -1,28 +1,48 @@
 //! Looks for the programs, directories and ports that the agent needs in HBN. It changes nothing.
 
+use types::HealthReport;
+
 use super::report::{CardRow, RowOutcome};
 use crate::{
     Settings,
     apply::{ACLTOOL, policy_obstacle},
     config::HbnSection,
-    hbn::{CommandResult, applied_revision, links, run},
-    parse::{SS_ARGUMENTS, containers, running},
+    hbn::{CommandResult, applied_revision, foreign_files, links, run},
+    health::{self, Probe},
+    parse::SS_ARGUMENTS,
     render::Environment,
 };
 
-/// Says whether HBN's container runs, from what `crictl ps` has printed.
-pub(super) fn container(listing: &CommandResult, name: &str) -> CardRow {
-    const SUBJECT: &str = "HBN's container";
-    let listed = match listing {
-        Ok(output) if output.success() => containers(&output.stdout).map_err(|fault| fault.to_string()),
-        Ok(output) => Err(output.ending()),
-        Err(fault) => Err(fault.to_string()),
+/// Runs the agent's own probes, as far as they need no site. An alert that would hold the host is an obstacle.
+pub(super) async fn probes(settings: &Settings, containers: Option<&CommandResult>) -> Vec<CardRow> {
+    let (mut findings, _) = health::check_card(settings, containers).await;
+    health::check_once(settings, &mut findings).await;
+    let subject = |probe: &str, target: &Option<String>| match target {
+        _ if probe == Probe::ContainerExists.id() => "HBN's container".to_owned(),
+        Some(target) => format!("probe {probe} {target}"),
+        None => format!("probe {probe}"),
     };
-    match listed {
-        Ok(all) if running(&all, name).is_some() => CardRow::new(SUBJECT, RowOutcome::Found, name),
-        Ok(_) => CardRow::missing(SUBJECT, &format!("no container {name} runs"), true),
-        Err(why) => CardRow::missing(SUBJECT, &format!("containers cannot be listed: {why}"), true),
+    let HealthReport { successes, alerts, .. } = findings.report();
+    let mut rows = Vec::new();
+    for success in successes.iter() {
+        rows.push(CardRow::new(&subject(&success.id, &success.target), RowOutcome::Found, ""));
     }
+    for alert in alerts {
+        rows.push(CardRow::missing(
+            &subject(&alert.id, &alert.target),
+            &alert.message,
+            !alert.classifications.is_empty(),
+        ));
+    }
+    rows
+}
+
+/// Tells the card's owner of settings that the agent's first apply would overwrite.
+pub(super) fn own_files(hbn: &HbnSection) -> Option<CardRow> {
+    let files = foreign_files(hbn)?;
+    let detail =
+        format!("NVUE has not written {files}; `--apply` refuses to overwrite that, and the agent keeps a copy");
+    Some(CardRow::not_checked("configuration outside NVUE", &detail))
 }
 
 pub(super) fn release(environment: &Environment) -> CardRow {

@@ -8,6 +8,7 @@ use proto::forge::{
 };
 
 use crate::{
+    apply::SAMPLE_LOOPBACK,
     desired::Target,
     render::{self, Duties, Environment, NetworkConfig, Templates},
 };
@@ -116,7 +117,7 @@ fn site(is_routed: bool) -> ManagedHostNetworkConfigResponse {
         site_fabric_prefixes: vec!["198.51.100.0/24".into()],
         ..Default::default()
     };
-    response.managed_host_config.get_or_insert_default().loopback_ip = "192.0.2.1".into();
+    response.managed_host_config.get_or_insert_default().loopback_ip = SAMPLE_LOOPBACK.into();
     response
 }
 

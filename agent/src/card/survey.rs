@@ -93,7 +93,8 @@ impl Survey {
 
         let uplinks = environment.uplinks();
         let exchanges = &mut self.exchanges;
-        let mut offers = Offers { nvue: &nvue, hbn: &workplace.hbn, applies_without: None, is_interrupted, exchanges };
+        let mut offers =
+            Offers { nvue: &nvue, hbn: &workplace.hbn, copy: &copy, applies_without: None, is_interrupted, exchanges };
         if depth == CardDepth::Apply {
             applying::save(&copy, &nvue, settings).await?;
             offers.applies_without = Some(&uplinks);
@@ -120,13 +121,11 @@ impl Survey {
 
     /// Fills HBN's container into the settings, and returns what the samples are rendered for.
     async fn look_at_parts(&mut self, settings: &mut Settings) -> Result<Environment, CardError> {
-        let needs_container = settings.names_container();
-        if let Some(listing) = HbnContainer::new(settings).look_up(settings).await {
-            let row = parts::container(&listing, &settings.health.container);
-            self.parts.push(row.clone());
-            if row.is_obstacle && needs_container {
-                return Err(CardError::NoAnswer("HBN's container is not found".into()));
-            }
+        let mut container = HbnContainer::new(settings);
+        let listing = container.look_up(settings).await;
+        self.parts = parts::probes(settings, listing.as_ref()).await;
+        if container.is_away() {
+            return Err(CardError::NoAnswer("HBN's container is not found".into()));
         }
         let mut environment = settings.environment();
         if let Some(version) = Release::new(settings).find(settings).await {
@@ -143,6 +142,7 @@ impl Survey {
         let has_nvue = programs.iter().any(|row| row.subject == "nv" && row.outcome == RowOutcome::Found);
         self.parts.extend(programs);
         self.parts.extend(parts::ports(&settings.hbn, &environment).await);
+        self.parts.extend(parts::own_files(&settings.hbn));
         if has_nvue {
             self.commands.push(parts::revisions(&settings.hbn).await);
         }

@@ -18,6 +18,15 @@ pub enum CardError {
     /// An agent or another check holds the state directory.
     #[error("another dpu-agent runs on this card")]
     AgentRuns,
+    /// NICo's agent runs, and could apply a sample that is pending.
+    #[error("NICo's agent runs on this card; stop it first")]
+    NicoRuns,
+    /// An apply would overwrite these files, whose settings NVUE could not bring back.
+    #[error("nothing is applied, because NVUE would overwrite what it has not written: {0}")]
+    OutsideNvue(String),
+    /// The card has a newer configuration than a check's copy, which is now in this directory.
+    #[error("somebody has configured the card since a check has saved it, so that stays; the older copy is in {0}")]
+    Outdated(PathBuf),
     /// The agent reaches NVUE by its REST interface.
     #[error("samples go through `nv`, but `hbn.rest` is set")]
     Rest,
@@ -39,8 +48,8 @@ pub enum CardError {
     /// Samples of an earlier check may still be applied.
     #[error("an earlier check has not put back the configuration in {0}; `--apply` does that")]
     Unfinished(PathBuf),
-    /// The card's configuration could not be put back after the samples.
-    #[error("nothing is applied, because the card's configuration could not be put back: {0}")]
+    /// There would be no way to put the card's configuration back after the samples.
+    #[error("nothing is applied, because there would be no way back to the card's configuration: {0}")]
     NoWayBack(String),
     /// The configuration from before the check does not run again.
     #[error("the card's configuration is NOT back: {why}; its copy is in {copy}, and `--apply` tries again")]
@@ -67,6 +76,9 @@ impl Workplace {
         let unusable = |error| CardError::StateDir(state_dir.clone(), error);
         if StateDirLock::is_taken(state_dir).map_err(unusable)? {
             return Err(CardError::AgentRuns);
+        }
+        if has_nicos_agent(Path::new("/proc")) {
+            return Err(CardError::NicoRuns);
         }
         if settings.hbn.rest.is_some() {
             return Err(CardError::Rest);
@@ -97,5 +109,29 @@ fn has_directory(path: &Path) -> Result<(), CardError> {
     match path.parent().filter(|parent| !parent.as_os_str().is_empty() && !parent.is_dir()) {
         Some(missing) => Err(CardError::NoDirectory(missing.to_owned())),
         None => Ok(()),
+    }
+}
+
+/// Looks through the kernel's list of processes, which also has those in containers.
+fn has_nicos_agent(processes: &Path) -> bool {
+    let name_of = |process: std::fs::DirEntry| std::fs::read_to_string(process.path().join("comm")).ok();
+    let mut names = std::fs::read_dir(processes).into_iter().flatten().flatten().filter_map(name_of);
+    names.any(|name| name.trim_end() == "forge-dpu-agent")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn nicos_agent_is_found_by_the_name_of_its_process() {
+        let processes = tempfile::tempdir().unwrap();
+        for (id, name, is_found) in
+            [("1", "systemd\n", false), ("2", "dpu-agent\n", false), ("3", "forge-dpu-agent\n", true)]
+        {
+            std::fs::create_dir(processes.path().join(id)).unwrap();
+            std::fs::write(processes.path().join(id).join("comm"), name).unwrap();
+            assert_eq!(has_nicos_agent(processes.path()), is_found, "{name}");
+        }
     }
 }

@@ -63,6 +63,8 @@ impl Check {
         let (settings, has_site) = settings(given, usual)?;
         if self.apply {
             self.ask(&settings)?;
+            // The log shows how far the check has come while the host has no network.
+            settings.log.start()?;
         }
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
         let (of_site, card) = runtime.block_on(self.look(settings, has_site))?;

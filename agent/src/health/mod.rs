@@ -28,15 +28,11 @@ use crate::{
     render::Expectations,
 };
 
-/// Runs all probes that are configured.
+/// Runs the probes that do not depend on a site's configuration. Also returns whether HBN runs.
 ///
 /// `containers` is what the command that lists them printed, if it is configured. If HBN does not run at all, nothing
 /// inside it is probed, so that there is one alert instead of twenty.
-pub(crate) async fn check(
-    settings: &Settings,
-    expected: &Expectations,
-    containers: Option<&CommandResult>,
-) -> Findings {
+pub(crate) async fn check_card(settings: &Settings, containers: Option<&CommandResult>) -> (Findings, bool) {
     let mut findings = Findings::default();
     let runner = ProbeRunner { settings };
     if settings.probes(ProbeFamily::Disk) {
@@ -45,7 +41,7 @@ pub(crate) async fn check(
     if let Some(listing) = containers.filter(|_| settings.probes(ProbeFamily::Container)) {
         hbn::judge_container(listing, &settings.health.container, &mut findings);
         if findings.has_alert(Probe::ContainerExists) {
-            return findings;
+            return (findings, false);
         }
     }
     if let Some(rest) = settings.hbn.rest.as_ref().filter(|_| settings.probes(ProbeFamily::NvueApi)) {
@@ -54,15 +50,29 @@ pub(crate) async fn check(
     if settings.probes(ProbeFamily::Services) {
         let status = runner.run(&settings.hbn.supervisorctl, &["status"]).await;
         if !hbn::judge_services(&status, &settings.health.services, &mut findings) {
-            return findings;
+            return (findings, false);
         }
-    }
-    if settings.probes(ProbeFamily::Dhcp) && expected.dhcp_served {
-        hbn::judge_dhcp(&runner.run(&settings.dhcp.status, &[]).await, &mut findings);
     }
     if settings.probes(ProbeFamily::Ifreload) {
         let output = runner.run(&settings.health.ifreload, &["--all", "--syntax-check"]).await;
         hbn::judge_ifreload(&output, &mut findings);
+    }
+    (findings, true)
+}
+
+/// Runs all probes that are configured.
+pub(crate) async fn check(
+    settings: &Settings,
+    expected: &Expectations,
+    containers: Option<&CommandResult>,
+) -> Findings {
+    let (mut findings, hbn_runs) = check_card(settings, containers).await;
+    if !hbn_runs {
+        return findings;
+    }
+    let runner = ProbeRunner { settings };
+    if settings.probes(ProbeFamily::Dhcp) && expected.dhcp_served {
+        hbn::judge_dhcp(&runner.run(&settings.dhcp.status, &[]).await, &mut findings);
     }
     if settings.probes(ProbeFamily::Files) {
         for path in &settings.health.files {

@@ -286,7 +286,9 @@ impl Nvue {
             return Ok(unknown_revision(&id.to_string()));
         }
         let mut said = String::new();
-        if let Some(warning) = &self.scenario.nv.warning {
+        if let Some(warning) =
+            self.scenario.nv.warning.clone().or_else(|| super::generated::warning(self.revisions.dir()))
+        {
             said = format!("Warning: {warning}\n\n");
             if args.assume_no || (!args.assume_yes && !asked(&said)?) {
                 return Ok(Answer::complains(if args.assume_no { said } else { String::new() }));

@@ -3,6 +3,7 @@
 mod check;
 mod command;
 mod daemon;
+mod generated;
 mod https;
 mod refusals;
 mod rest;

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use anyhow::{Context as _, Result};
 use serde::{Deserialize, Serialize};
 
-use super::Tree;
+use super::{Tree, generated};
 use crate::dpu::{DpuDir, dir::millis_now};
 
 const LOG: &str = "nv/revisions.json";
@@ -235,6 +235,7 @@ impl Revisions {
 
     /// Applies a revision, as a trial until `until` if given; otherwise an earlier trial continues.
     pub(super) fn activate(&mut self, id: u64, state: RevisionState, until: Option<u64>) -> Result<()> {
+        generated::write(&self.dir, &self.tree(id)?)?;
         let back_to = self.log.applied;
         self.log.trial = until.map(|until| Trial { revision: id, back_to, until }).or(self.log.trial);
         self.log.applied = id;
@@ -287,6 +288,7 @@ impl Revisions {
         let id = trial.revision;
         trial.until = 0;
         self.roll_back_if_due();
+        generated::write(&self.dir, &self.running()?)?;
         self.save()?;
         Ok(Some(id))
     }
