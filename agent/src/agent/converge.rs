@@ -31,21 +31,20 @@ impl Agent {
     /// stays closed. If it cannot run, and what runs is not known, the last good configuration comes back.
     pub(super) async fn converge(&mut self, is_controller_reachable: bool) {
         let was_verified = self.dpu.is_verified();
-        let was_tried = match self.due_target() {
-            Some(target) => {
-                self.try_target(target, is_controller_reachable).await;
-                true
-            }
-            None => false,
-        };
+        let is_paused = self.desired.target().is_some_and(|target| !self.retry.may_try(&attempt(target), steady_now()));
+        let due = self.due_target();
+        let is_being_tried = is_paused || due.is_some();
+        if let Some(target) = due {
+            self.try_target(target, is_controller_reachable).await;
+        }
         if !was_verified && !self.desired.cuts_off_host() {
-            self.fall_back(was_tried).await;
+            self.fall_back(is_being_tried).await;
         }
     }
 
     /// An attempt that fails brings the last good configuration back by itself. Only a public address that the controller
     /// has taken away must not stay: it would draw another server's traffic.
-    async fn fall_back(&mut self, was_tried: bool) {
+    async fn fall_back(&mut self, is_being_tried: bool) {
         // An intent that could not be stored may have been a cut-off.
         let Some(marker) = self.dpu.marker().filter(|_| self.desired.last().is_some()) else { return };
         let is_target = self.desired.target().is_some_and(|target| target.nvue == marker.nvue);
@@ -55,7 +54,7 @@ impl Agent {
         let ran = marker.versions.as_ref().filter(|_| !marker.duties.quarantine);
         let restored = match ran.and_then(|ran| self.desired.without_left_addresses(ran)) {
             Some(former) => self.apply_in_any_form(former, false).await.map(drop).map_err(|fault| fault.reason),
-            None if was_tried => return,
+            None if is_being_tried => return,
             None => {
                 let Some(blank) = self.desired.blank() else { return };
                 let restored = restore(marker, &blank, &self.applied, &self.settings).await;

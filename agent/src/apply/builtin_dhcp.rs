@@ -9,19 +9,26 @@ use std::{
 };
 
 use atomic_write_file::AtomicWriteFile;
+use types::steady_now;
 
 use super::dhcp_fault::DhcpFault;
 use crate::{
     config::{
         HbnSection,
-        builtin_dhcp::{DIRECTORY, SERVICE, file},
+        builtin_dhcp::{DIRECTORY, SERVICE, file, log_file},
         under,
     },
-    hbn::run,
+    hbn::{dhcp_server_answers, pause, run, with_dhcp_log},
     state::write_public,
 };
 
 const OWN_PROGRAM: &str = "/proc/self/exe";
+/// A server that supervisord has started gets so long to answer.
+const START_TIME: Duration = Duration::from_secs(10);
+
+/// NICo's agent leaves its own DHCP server running, which would go on giving the host a former tenant's address.
+const NICOS_SERVICE: &str = "forge-dhcp-server-default";
+const NICOS_ENTRY: &str = "default-forge-dhcp-server.conf";
 
 /// The server's program and its entry with supervisord.
 pub(super) struct BuiltinServer<'a> {
@@ -29,24 +36,64 @@ pub(super) struct BuiltinServer<'a> {
 }
 
 impl BuiltinServer<'_> {
-    /// Returns true if HBN has this agent's program and the entry that runs it.
+    /// Returns true if HBN has this agent's program and the entry that runs it, and the server may read its file.
     pub(super) fn is_installed(&self) -> bool {
         let has_entry = types::read_text(&self.entry_file(), crate::MAX_FILE_BYTES).is_ok_and(|text| text == entry());
-        has_entry && is_own_program(&self.program_file())
+        let is_readable = fs::metadata(self.answers_file()).map_or(true, |file| file.mode() & 0o004 != 0);
+        has_entry && is_readable && is_own_program(&self.program_file()) && !self.nicos_entry_file().exists()
     }
 
     /// Makes sure that this agent's server runs. One that does is left alone, because it follows its file by itself.
     pub(super) async fn ensure_running(&self) -> Result<(), DhcpFault> {
-        if self.is_installed() && self.supervisorctl(&["status", SERVICE]).await.is_ok() {
+        if self.is_installed() && dhcp_server_answers(self.hbn).await.is_ok() {
             return Ok(());
         }
         let unwritten = |path: PathBuf| move |source| DhcpFault::File { path, source };
         copy_own_program(&self.program_file()).map_err(unwritten(self.program_file()))?;
         write_public(&self.entry_file(), entry().as_bytes()).map_err(unwritten(self.entry_file()))?;
+        if self.answers_file().exists() {
+            let for_all = Permissions::from_mode(0o644);
+            fs::set_permissions(self.answers_file(), for_all).map_err(unwritten(self.answers_file()))?;
+        }
         self.supervisorctl(&["update", SERVICE]).await?;
         self.supervisorctl(&["restart", SERVICE]).await?;
-        // Older releases of supervisorctl succeed even if a program does not start.
-        self.supervisorctl(&["status", SERVICE]).await
+        self.await_answer().await.map_err(|reason| DhcpFault::Command { verb: "start", reason })?;
+        self.retire_nicos_server().await
+    }
+
+    async fn await_answer(&self) -> Result<(), String> {
+        let deadline = steady_now() + START_TIME.min(self.hbn.command_timeout);
+        loop {
+            let answer = dhcp_server_answers(self.hbn).await;
+            if answer.is_ok() || steady_now() >= deadline {
+                return answer;
+            }
+            pause(START_TIME / 100).await;
+        }
+    }
+
+    fn answers_file(&self) -> PathBuf {
+        under(&self.hbn.root_dir, &file())
+    }
+
+    /// Stops that server, and gives its entry a name that supervisord does not read.
+    async fn retire_nicos_server(&self) -> Result<(), DhcpFault> {
+        let entry = self.nicos_entry_file();
+        if !entry.exists() {
+            return Ok(());
+        }
+        let failed = |reason| DhcpFault::Command { verb: "replace that of NICo", reason };
+        let stopped = run(&self.hbn.supervisorctl, &["stop", NICOS_SERVICE], self.hbn.command_timeout).await;
+        let stopped = stopped.map_err(|fault| failed(fault.to_string()))?;
+        // The entry is empty while NICo's agent wants no server.
+        if !stopped.success() && !stopped.both().contains("no such process") {
+            return Err(failed(stopped.ending()));
+        }
+        fs::rename(&entry, entry.with_extension("former")).map_err(|source| DhcpFault::File { path: entry, source })
+    }
+
+    fn nicos_entry_file(&self) -> PathBuf {
+        self.entry_file().with_file_name(NICOS_ENTRY)
     }
 
     async fn supervisorctl(&self, arguments: &[&str]) -> Result<(), DhcpFault> {
@@ -55,8 +102,7 @@ impl BuiltinServer<'_> {
             Ok(output) => output.ending(),
             Err(fault) => fault.to_string(),
         };
-        let log = under(&self.hbn.root_dir, &log_file());
-        Err(DhcpFault::Command { verb: "start", reason: format!("{ending}; its log is {}", log.display()) })
+        Err(DhcpFault::Command { verb: "start", reason: with_dhcp_log(ending, self.hbn) })
     }
 
     fn program_file(&self) -> PathBuf {
@@ -72,10 +118,6 @@ fn program() -> PathBuf {
     Path::new(DIRECTORY).join("dhcp-server")
 }
 
-fn log_file() -> PathBuf {
-    program().with_extension("log")
-}
-
 /// The server starts with HBN, so a host gets its address even while no agent runs.
 fn entry() -> String {
     format!(
@@ -85,6 +127,7 @@ command = {} dhcp-server {}
 autostart = true
 autorestart = true
 startsecs = 1
+stopwaitsecs = 3
 redirect_stderr = true
 stdout_logfile = {}
 stdout_logfile_maxbytes = 1MB

@@ -108,7 +108,9 @@ impl FormerCopy {
 
     /// Records the sample that runs. Without the record, any sample is taken for the check's own.
     pub(crate) async fn note_sample(&self, hbn: &HbnSection) {
-        if let Ok(shown) = applied_configuration(hbn).await {
+        if let Ok(shown) = applied_configuration(hbn).await
+            && looks_like_sample(&shown)
+        {
             let _ = self.write(SAMPLE, shown.as_bytes());
         }
     }
@@ -121,7 +123,7 @@ impl FormerCopy {
         let shown = applied_configuration(hbn).await?;
         let is_sample = match types::read_text(&self.directory.join(SAMPLE), crate::MAX_FILE_BYTES) {
             Ok(sample) => is_same_configuration(&shown, &sample),
-            Err(_) => shown.contains(&format!("{SAMPLE_LOOPBACK}/32")),
+            Err(_) => looks_like_sample(&shown),
         };
         Ok(!is_sample && !is_same_configuration(&shown, &self.applied()?))
     }
@@ -205,6 +207,10 @@ impl FormerCopy {
         let path = self.directory.join(name);
         write_private(&path, bytes).map_err(|error| failed("write", &path, &error))
     }
+}
+
+fn looks_like_sample(shown: &str) -> bool {
+    shown.contains(&format!("{SAMPLE_LOOPBACK}/32"))
 }
 
 fn is_same_configuration(one: &str, other: &str) -> bool {

@@ -120,8 +120,8 @@ pub(super) async fn trial(
     if let Some((_, Answer::NotChecked(why))) = answers.last() {
         return CardRow::not_checked(TRIAL, why);
     }
-    if offers.is_interrupted.load(Ordering::Relaxed) {
-        return CardRow::not_checked(TRIAL, INTERRUPTED);
+    if let Some(why) = offers.why_stop().await {
+        return CardRow::not_checked(TRIAL, &why);
     }
     let plain = targets.iter().zip(answers).find(|(_, (_, answer))| *answer == Answer::Accepted(Vec::new()));
     let Some(file) = plain.and_then(|((_, target), _)| offers.file_of(target)) else {

@@ -1,6 +1,6 @@
 //! Lets the DHCP server check the samples' files. No host is answered, and the server's own files stay as they are.
 
-use std::path::Path;
+use std::{fs::Permissions, os::unix::fs::PermissionsExt as _, path::Path};
 
 use super::{
     report::{CardRow, RowOutcome},
@@ -56,7 +56,10 @@ async fn builtin(settings: &Settings, targets: &[(Sample, Target)]) -> CardRow {
     let text = sample.and_then(|(_, target)| target.files.dhcp.files()).map_or("", |files| &files.config);
 
     let here = |path: &Path| under(&hbn.root_dir, path);
-    let row = match copy_own_program(&here(&program)).and_then(|()| write_public(&here(&file), text.as_bytes())) {
+    let placed = copy_own_program(&here(&program))
+        .and_then(|()| write_public(&here(&file), text.as_bytes()))
+        .and_then(|()| std::fs::set_permissions(here(&file), Permissions::from_mode(0o644)));
+    let row = match placed {
         Ok(()) => {
             match run(&command, &["dhcp-server", "--check", &file.to_string_lossy()], hbn.command_timeout).await {
                 Ok(output) if output.success() => CardRow::new(BUILTIN, RowOutcome::Accepted, ""),

@@ -5,6 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use super::{
     report::{CardRow, Exchange, RowOutcome},
     samples::Sample,
+    workplace::{CardError, has_nicos_agent},
 };
 use crate::{
     apply::{FormerCopy, Nvue, NvueDone, NvueFault, ReplaceOptions},
@@ -66,8 +67,8 @@ impl Offers<'_> {
     async fn in_any_form(&mut self, sample: Sample, mut target: Target) -> Answer {
         let mut first_refusal = None;
         loop {
-            if self.is_interrupted.load(Ordering::Relaxed) {
-                return Answer::NotChecked(INTERRUPTED.into());
+            if let Some(why) = self.why_stop().await {
+                return Answer::NotChecked(why);
             }
             let Some(file) = self.file_of(&target) else {
                 return Answer::NotChecked("its sessions with the switches cannot be left out".into());
@@ -91,6 +92,22 @@ impl Offers<'_> {
                 _ => return Answer::Refused(first_refusal.unwrap_or(reason)),
             }
             first_refusal.get_or_insert(reason);
+        }
+    }
+
+    /// Says why NVUE must get no further file. A check takes minutes, in which others can begin to use the card.
+    pub(super) async fn why_stop(&self) -> Option<String> {
+        if self.is_interrupted.load(Ordering::Relaxed) {
+            return Some(INTERRUPTED.to_owned());
+        }
+        if has_nicos_agent("/proc".as_ref()) {
+            return Some(CardError::NicoRuns.to_string());
+        }
+        self.applies_without?;
+        match self.copy.is_outdated(self.hbn).await {
+            Ok(false) => None,
+            Ok(true) => Some("somebody else has configured the card".to_owned()),
+            Err(why) => Some(why),
         }
     }
 

@@ -113,7 +113,7 @@ fn has_directory(path: &Path) -> Result<(), CardError> {
 }
 
 /// Looks through the kernel's list of processes, which also has those in containers.
-fn has_nicos_agent(processes: &Path) -> bool {
+pub(super) fn has_nicos_agent(processes: &Path) -> bool {
     let name_of = |process: std::fs::DirEntry| std::fs::read_to_string(process.path().join("comm")).ok();
     let mut names = std::fs::read_dir(processes).into_iter().flatten().flatten().filter_map(name_of);
     names.any(|name| name.trim_end() == "forge-dpu-agent")

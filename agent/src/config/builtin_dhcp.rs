@@ -10,13 +10,20 @@ pub(crate) const DIRECTORY: &str = "/var/support/dpu-agent";
 /// supervisord knows the server by the name that the settings for dhcpd use too. So each takes the other's place, and
 /// two servers never answer a host.
 pub(crate) const SERVICE: &str = "dpu-agent-dhcpd";
+/// The server sends a byte to whoever connects to the socket of this name in its directory.
+pub(crate) const SOCKET: &str = "dhcp-server.socket";
+
+/// Returns the path of the server's log in HBN.
+pub(crate) fn log_file() -> PathBuf {
+    Path::new(DIRECTORY).join("dhcp-server.log")
+}
 
 /// Returns the path of the server's file in HBN.
 pub(crate) fn file() -> PathBuf {
     Path::new(DIRECTORY).join(DhcpServer::Builtin.file_name())
 }
 
-/// Fills in the keys with which the agent finds any other server.
+/// Refuses the keys that are for other servers, and fills in the server's file.
 pub(super) fn complete(dhcp: &mut DhcpSection, hbn: &HbnSection) -> Result<(), String> {
     let keys = [
         ("config_file", dhcp.config_file != DhcpSection::default().config_file),
@@ -34,6 +41,5 @@ pub(super) fn complete(dhcp: &mut DhcpSection, hbn: &HbnSection) -> Result<(), S
         return Err("`hbn.supervisorctl` must say how HBN's programs are started, for the server `builtin`".to_owned());
     }
     dhcp.config_file = under(&hbn.root_dir, &file());
-    dhcp.status = [&hbn.supervisorctl[..], &["status".to_owned(), SERVICE.to_owned()]].concat();
     Ok(())
 }

@@ -244,6 +244,7 @@ impl Settings {
             ProbeFamily::NvueApi => self.hbn.rest.is_some(),
             ProbeFamily::Ifreload => !self.health.ifreload.is_empty(),
             ProbeFamily::Services => !self.hbn.supervisorctl.is_empty() && !self.health.services.is_empty(),
+            ProbeFamily::Dhcp if self.dhcp.server == DhcpServer::Builtin => true,
             ProbeFamily::Dhcp => self.dhcp.server != DhcpServer::None && !self.dhcp.status.is_empty(),
             // The built-in server has one socket for all ports.
             ProbeFamily::DhcpPorts => !matches!(self.dhcp.server, DhcpServer::None | DhcpServer::Builtin),

@@ -1,8 +1,9 @@
 //! The server's process: it opens its socket, gives up its rights, and answers by its file as that is at the moment.
 
 use std::{
-    fs, io,
-    os::unix::fs::MetadataExt as _,
+    fs,
+    io::{self, Write as _},
+    os::unix::{fs::MetadataExt as _, net::UnixListener},
     path::{Path, PathBuf},
     time::{Duration, Instant},
 };
@@ -13,7 +14,10 @@ use super::{
     packet::reply,
     socket::{Memberships, PacketSocket, Sender},
 };
-use crate::{config::LogSection, parse::DhcpFile};
+use crate::{
+    config::{LogSection, builtin_dhcp::SOCKET},
+    parse::DhcpFile,
+};
 
 /// The server looks at its program and its ports this often.
 const TICK: Duration = Duration::from_secs(1);
@@ -31,6 +35,9 @@ pub enum DhcpServerFault {
     /// The packet socket fails.
     #[error("cannot use a packet socket, which takes root's rights")]
     Socket(#[source] io::Error),
+    /// The socket on which it answers the agent cannot be made.
+    #[error("cannot make a socket beside its file")]
+    Greeting(#[source] io::Error),
     /// The server does not run as root.
     #[error("cannot give up root's rights in the directory of {0}")]
     Rights(PathBuf, #[source] io::Error),
@@ -50,6 +57,11 @@ pub fn serve_dhcp(file: &Path) -> Result<(), DhcpServerFault> {
     // A server without a log is better than none.
     let _ = LogSection::default().start();
     let mut server = Server::start(file)?;
+    // Only root can make a socket there.
+    let listener = listen().map_err(DhcpServerFault::Greeting)?;
+    server.give_up_rights()?;
+    server.follow_file()?;
+    std::thread::spawn(move || greet(&listener));
     tracing::info!("the DHCP server of dpu-agent {} runs", env!("CARGO_PKG_VERSION"));
     let mut buffer = [0; LONGEST_REQUEST];
     while server.program.as_ref().is_none_or(WatchedFile::is_unchanged) {
@@ -71,7 +83,23 @@ pub fn serve_dhcp(file: &Path) -> Result<(), DhcpServerFault> {
 /// # Errors
 /// Fails if the server could not start with this file.
 pub fn check_dhcp_server(file: &Path) -> Result<(), DhcpServerFault> {
-    Server::start(file)?.follow_file()
+    let mut server = Server::start(file)?;
+    server.give_up_rights()?;
+    server.follow_file()
+}
+
+fn listen() -> io::Result<UnixListener> {
+    // A socket that cannot be removed makes the next step fail.
+    let _ = fs::remove_file(SOCKET);
+    UnixListener::bind(SOCKET)
+}
+
+/// Shows the agent that this server runs.
+fn greet(listener: &UnixListener) {
+    for mut agent in listener.incoming().flatten() {
+        // The agent may have stopped waiting.
+        let _ = agent.write_all(b"+");
+    }
 }
 
 struct Server {
@@ -91,7 +119,7 @@ impl Server {
         let inside = |path: &Path| Path::new("/").join(path.file_name().unwrap_or_default());
         let own_path = std::env::current_exe().unwrap_or_default();
         let own_stamp = Stamp::of(Path::new("/proc/self/exe"));
-        confine(file).map_err(|error| DhcpServerFault::Rights(file.to_owned(), error))?;
+        enter_directory(file).map_err(|error| DhcpServerFault::Rights(file.to_owned(), error))?;
         let program = WatchedFile { path: inside(&own_path), stamp: own_stamp };
         Ok(Self {
             socket,
@@ -102,6 +130,10 @@ impl Server {
             program: Some(program).filter(WatchedFile::is_unchanged),
             log: LogLimit::new(Instant::now()),
         })
+    }
+
+    fn give_up_rights(&self) -> Result<(), DhcpServerFault> {
+        become_nobody().map_err(|error| DhcpServerFault::Rights(self.named.clone(), error))
     }
 
     /// Reads the file if it has changed.
@@ -136,12 +168,16 @@ impl Server {
     }
 }
 
-/// Makes the process `nobody`, with no way back, and lets it see only the directory of its file.
-fn confine(file: &Path) -> io::Result<()> {
+/// Lets the process see only the directory of its file.
+fn enter_directory(file: &Path) -> io::Result<()> {
     let absolute = std::path::absolute(file)?;
-    rustix::process::nice(NICENESS)?;
     chroot(absolute.parent().unwrap_or(&absolute))?;
-    std::env::set_current_dir("/")?;
+    std::env::set_current_dir("/")
+}
+
+/// There is no way back from this.
+fn become_nobody() -> io::Result<()> {
+    rustix::process::nice(NICENESS)?;
     setgroups(&[])?;
     setgid(Gid::from_raw(NOBODY))?;
     setuid(Uid::from_raw(NOBODY))?;

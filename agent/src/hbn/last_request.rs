@@ -75,7 +75,7 @@ fn of_nico(file: &Path, id: &str) -> Option<i64> {
 }
 
 /// The last whole lines of a file, up to a limit; none if there is no such file.
-fn end_of(path: &Path) -> Option<String> {
+pub(super) fn end_of(path: &Path) -> Option<String> {
     match read_end(path) {
         Ok(text) => Some(text),
         Err(error) => {

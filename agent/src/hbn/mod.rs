@@ -4,6 +4,7 @@
 mod applied_revision;
 mod command;
 mod container;
+mod dhcp_server;
 mod generated;
 mod host_ports;
 mod last_request;
@@ -15,6 +16,7 @@ mod release;
 pub(crate) use applied_revision::{applied_configuration, applied_revision, changed_since};
 pub(crate) use command::{CommandFault, CommandOutput, CommandResult, ask, pause, run};
 pub(crate) use container::HbnContainer;
+pub(crate) use dhcp_server::{dhcp_server_answers, with_dhcp_log};
 pub(crate) use generated::{foreign_files, generated_files};
 pub(crate) use host_ports::HostPorts;
 pub(crate) use last_request::last_dhcp_requests;

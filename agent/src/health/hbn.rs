@@ -66,8 +66,12 @@ pub(super) fn judge_services(result: &CommandResult, required: &[String], findin
 
 /// Whether the status command of the DHCP server succeeds.
 pub(super) fn judge_dhcp(result: &CommandResult, findings: &mut Findings) {
-    match text_of(result, |_| false) {
-        Ok(_) => findings.success(Probe::DhcpServer, None),
+    judge_dhcp_answer(text_of(result, |_| false).map(drop), findings);
+}
+
+pub(super) fn judge_dhcp_answer(answer: Result<(), String>, findings: &mut Findings) {
+    match answer {
+        Ok(()) => findings.success(Probe::DhcpServer, None),
         Err(why) => {
             findings.alert(Probe::DhcpServer, None, Severity::Critical, format!("The DHCP server does not run: {why}"))
         }

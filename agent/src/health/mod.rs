@@ -23,9 +23,9 @@ pub use probe::Probe;
 use crate::{
     Settings,
     config::{CommandPrefix, ProbeFamily, under},
-    hbn::{CommandFault, CommandResult, ask, link_states, links, nvue_answers, run},
+    hbn::{CommandFault, CommandResult, ask, dhcp_server_answers, link_states, links, nvue_answers, run},
     parse::{BgpSummary, ParseFault, SS_ARGUMENTS, bgp_json, bgp_text, sockets},
-    render::Expectations,
+    render::{DhcpServer, Expectations},
 };
 
 /// Runs the probes that do not depend on a site's configuration. Also returns whether HBN runs.
@@ -72,7 +72,11 @@ pub(crate) async fn check(
     }
     let runner = ProbeRunner { settings };
     if settings.probes(ProbeFamily::Dhcp) && expected.dhcp_served {
-        hbn::judge_dhcp(&runner.run(&settings.dhcp.status, &[]).await, &mut findings);
+        if settings.dhcp.server == DhcpServer::Builtin {
+            hbn::judge_dhcp_answer(dhcp_server_answers(&settings.hbn).await, &mut findings);
+        } else {
+            hbn::judge_dhcp(&runner.run(&settings.dhcp.status, &[]).await, &mut findings);
+        }
     }
     if settings.probes(ProbeFamily::Files) {
         for path in &settings.health.files {
