@@ -58,7 +58,7 @@ async fn measure(program: &Path) -> Vec<Row> {
     let directory = tempfile::tempdir().unwrap();
     let mut rows = Vec::new();
     let mut row = |what, value, unit, limit| rows.push(Row { what, value, unit, limit });
-    row("program on disk, as built", fs::metadata(program).unwrap().len() as f64 / MIB, "MiB", Some(5.0));
+    row("program on disk, as built", fs::metadata(program).unwrap().len() as f64 / MIB, "MiB", Some(6.0));
 
     let plain = ScriptedController::start();
     plain.wants(answer(1));

@@ -156,6 +156,7 @@ install_agent() {
     download dpu-agent.deb
     # The configuration is there already.
     dpkg --force-confold --install "$downloads/dpu-agent.deb"
+    # Settings for dhcpd need this entry. For its built-in server, the agent writes another in its place.
     install -D -m 644 -t /var/lib/hbn/etc/supervisor/conf.d "$shipped/dpu-agent-dhcpd.conf"
     install -D -m 644 -t /etc/systemd/system/dpu-agent.service.d "$shipped/bluefield.conf"
     install -D -m 644 -t /etc/systemd/system "$shipped/dpu-agent-metadata.service"

@@ -46,7 +46,8 @@ fn mutations() -> impl Strategy<Value = Vec<Mutation>> {
 }
 
 fn environment(server: Index) -> Environment {
-    let server = *server.get(&[DhcpServer::None, DhcpServer::Kea, DhcpServer::Dhcpd, DhcpServer::Nico]);
+    let server =
+        *server.get(&[DhcpServer::None, DhcpServer::Builtin, DhcpServer::Kea, DhcpServer::Dhcpd, DhcpServer::Nico]);
     let dhcp = DhcpSettings { server, provisioning_server: Some([10, 0, 0, 1].into()), ..Default::default() };
     Environment { dhcp, ..Default::default() }
 }

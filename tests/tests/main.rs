@@ -5,6 +5,7 @@ mod dpu_installation;
 mod first_minute;
 mod fuzz;
 mod reach;
+mod real_builtin_dhcp;
 mod real_commands;
 mod real_dhcp;
 mod real_dhcp_check;

@@ -13,13 +13,13 @@ use testbed::{
 };
 
 const REPORTED: Duration = Duration::from_secs(20);
-const PHYSICAL: i32 = 0;
-const VIRTUAL: i32 = 1;
+pub(crate) const PHYSICAL: i32 = 0;
+pub(crate) const VIRTUAL: i32 = 1;
 /// All that could end a string or a statement in a server's configuration.
-const BOOT_URL: &str = r#"http://boot.example.com/a,b;c}/"d"/e\f/'g'/$(h)/ipxe.efi?x=1"#;
+pub(crate) const BOOT_URL: &str = r#"http://boot.example.com/a,b;c}/"d"/e\f/'g'/$(h)/ipxe.efi?x=1"#;
 const PXE_SERVER: &str = "192.168.126.20";
 /// What firmware that boots over HTTP says it is.
-const HTTP_BOOT_X86: &str = "HTTPClient:Arch:00016:UNDI:003001";
+pub(crate) const HTTP_BOOT_X86: &str = "HTTPClient:Arch:00016:UNDI:003001";
 const HTTP_BOOT_ARM: &str = "HTTPClient:Arch:00019:UNDI:003001";
 
 /// A host with a physical port (VLAN 16) and a virtual one (VLAN 17), behind a DPU with an agent and a DHCP server.
@@ -85,13 +85,13 @@ impl Site {
     }
 }
 
-fn told(lease: &Lease, wanted: &[(&str, &str)]) {
+pub(crate) fn told(lease: &Lease, wanted: &[(&str, &str)]) {
     for (name, value) in wanted {
         assert_eq!(lease.get(name), *value, "{name} of {lease:?}");
     }
 }
 
-fn port(function_type: i32, vlan_id: u32, network: &str, length: u8, host: u8) -> FlatInterfaceConfig {
+pub(crate) fn port(function_type: i32, vlan_id: u32, network: &str, length: u8, host: u8) -> FlatInterfaceConfig {
     FlatInterfaceConfig {
         function_type,
         vlan_id,
@@ -107,7 +107,7 @@ fn port(function_type: i32, vlan_id: u32, network: &str, length: u8, host: u8) -
     }
 }
 
-fn admin(version: u64) -> ManagedHostNetworkConfigResponse {
+pub(crate) fn admin(version: u64) -> ManagedHostNetworkConfigResponse {
     ManagedHostNetworkConfigResponse {
         enable_dhcp: true,
         host_interface_id: Some("3912c59c-8fc0-400d-b05f-7bf62405018f".into()),
@@ -115,7 +115,7 @@ fn admin(version: u64) -> ManagedHostNetworkConfigResponse {
     }
 }
 
-fn tenant(version: u64, ports: Vec<FlatInterfaceConfig>) -> ManagedHostNetworkConfigResponse {
+pub(crate) fn tenant(version: u64, ports: Vec<FlatInterfaceConfig>) -> ManagedHostNetworkConfigResponse {
     ManagedHostNetworkConfigResponse {
         use_admin_network: false,
         tenant_interfaces: ports,

@@ -15,12 +15,15 @@ use proto::forge::{DpuNetworkStatus, FlatInterfaceConfig, ManagedHostNetworkConf
 use testbed::{
     Binaries, POLICY_DIR, Process,
     real::{
-        DhcpService, HostClient, Lab, Listener, Part, ScriptedController, ServerKind, admin_answer, in_guest, require,
+        DhcpService, HostClient, Lab, Listener, Part, ScriptedController, ServerKind, Supervisor, admin_answer,
+        in_guest, require,
     },
 };
 
 const CONFIG: &str = include_str!("../../agent/bluefield/config.toml");
 const DHCPD_PROGRAM: &str = include_str!("../../agent/bluefield/dpu-agent-dhcpd.conf");
+/// These are the settings that the releases up to 0.6.0 have shipped.
+const FOR_DHCPD: &str = include_str!("../../agent/bluefield/dhcpd.toml");
 const SITE: &str = "198.51.100.1";
 const HBN: &str = "/var/lib/hbn";
 const WITHIN: Duration = Duration::from_secs(120);
@@ -30,6 +33,7 @@ struct BlueField {
     controller: ScriptedController,
     _listener: Listener,
     programs: Binaries,
+    _supervisor: Supervisor,
     lab: Lab,
 }
 
@@ -100,9 +104,8 @@ impl BlueField {
         ));
         symlink(format!("{HBN}/var/support"), "/var/support").unwrap();
         let stand_ins = programs.path("").display().to_string();
-        let dhcpd = DHCPD_PROGRAM.lines().find_map(|line| line.strip_prefix("command = ")).unwrap();
-        // supervisord expands nothing.
-        let dhcpd = dhcpd.replace('$', r"\$");
+        let supervisor = Supervisor::start(&lab, "hbn", HBN.as_ref());
+        let control = supervisor.control().join(" ");
         for (name, script) in [
             (
                 "crictl",
@@ -115,12 +118,8 @@ impl BlueField {
             (
                 "supervisorctl",
                 format!(
-                    "[ \"$2\" = dpu-agent-dhcpd ] || exec {stand_ins}/supervisorctl \"$@\"
-                     [ $1 != status ] || exec kill -0 $(cat /run/dhcpd.job)
-                     [ ! -e /run/dhcpd.job ] || kill $(cat /run/dhcpd.job)
-                     [ $1 = restart ] || exit 0
-                     {dhcpd} </dev/null >/run/dhcpd.log 2>&1 &
-                     echo $! >/run/dhcpd.job"
+                    "[ \"$2\" = dpu-agent-dhcpd ] || [ $1 = update ] || exec {stand_ins}/supervisorctl \"$@\"
+                     exec {control} \"$@\""
                 ),
             ),
             ("vtysh", format!("exec {stand_ins}/vtysh \"$@\"")),
@@ -133,7 +132,13 @@ impl BlueField {
         serve_names();
         let controller = ScriptedController::start();
         controller.wants(routed());
-        Self { _listener: controller.listen(&format!("{SITE}:1079"), None), controller, programs, lab }
+        Self {
+            _listener: controller.listen(&format!("{SITE}:1079"), None),
+            controller,
+            programs,
+            _supervisor: supervisor,
+            lab,
+        }
     }
 
     /// Writes the shipped configuration, without TLS and pauses, with a change.
@@ -183,7 +188,7 @@ impl BlueField {
 #[test]
 #[ignore = "needs uml"]
 fn needs_uml_the_configuration_for_a_bluefield_works_as_shipped() {
-    require(&[Part::Dhcpd, Part::DhcpClient]);
+    require(&[Part::Supervisor, Part::Dhcpd, Part::DhcpClient]);
     in_guest(|| {
         let dpu = BlueField::new();
         dpu.configure(|config| drop(config.remove("rpc")));
@@ -192,22 +197,32 @@ fn needs_uml_the_configuration_for_a_bluefield_works_as_shipped() {
         assert!(found.lines().any(is_fault), "{found}");
 
         dpu.configure(|_| ());
-        let _agent = dpu.run_until(&[]);
-        let lease = dpu.host().ask().expect("a lease");
+        let found = dpu.check();
+        assert!(found.contains("accepted     built-in DHCP server"), "{found}");
+        let agent = dpu.run_until(&[]);
+        let lease = dpu.host().renews(Duration::from_secs(1));
         let told = ["ip", "router", "hostname", "domain", "broadcast"].map(|name| lease.get(name));
         assert_eq!(told, ["192.0.2.1", "192.0.2.0", "db.site.example", "site.example", ""]);
         let found = dpu.check();
-        assert!(!found.contains("FAULT") && found.contains("ok        DhcpServer pf0hpf_if"), "{found}");
+        assert!(!found.contains("FAULT") && found.contains("ok        DhcpServer"), "{found}");
         assert!(fs::read_to_string(format!("{HBN}/acl/installed.rules")).unwrap().contains("-i vpc_+ -j DROP"));
         let is_up = |link: &str| !dpu.lab.ip("arm", &format!("link show {link} up")).is_empty();
         assert_eq!([is_up("pf0hpf"), is_up("pf0vf0")], [true, false]);
+
+        // dhcpd takes the built-in server's place.
+        drop(agent);
+        fs::write(format!("{HBN}/etc/supervisor/conf.d/dpu-agent-dhcpd.conf"), DHCPD_PROGRAM).unwrap();
+        dpu.configure(|config| config.extend(FOR_DHCPD.parse::<toml::Table>().unwrap()));
+        let _agent = dpu.run_until(&[]);
+        assert_eq!(dpu.host().ask().expect("a lease").get("ip"), "192.0.2.1");
+        assert!(dpu.check().contains("ok        DhcpServer pf0hpf_if"));
     });
 }
 
 #[test]
 #[ignore = "needs uml"]
 fn needs_uml_kea_serves_a_port_in_a_vrf_if_it_runs_in_hbn() {
-    require(&[Part::Kea, Part::DhcpClient]);
+    require(&[Part::Supervisor, Part::Kea, Part::DhcpClient]);
     in_guest(|| {
         let dpu = BlueField::new();
         let with_kea_on = |node| {

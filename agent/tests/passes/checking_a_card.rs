@@ -15,6 +15,7 @@ use crate::{
 const OWN: &str = "- set: {system: {hostname: own}, vrf: {default: {router: {bgp: {peer-group: {up: \
     {remote-as: external, password: canary-Zq7-own}}}}}}}\n";
 const STARTUP: &str = "etc/nvue.d/startup.yaml";
+const FRR: &str = "etc/frr/frr.conf";
 const APPLY: [&str; 5] = ["check", "--apply", "--yes", "--output", "json"];
 
 /// Returns a card with a configuration of its owner, whose settings name only the controller of the examples.
@@ -45,11 +46,16 @@ fn with<'a>(outcome: &str, section: &'a Value) -> Vec<&'a str> {
     rows.map(|row| row["subject"].as_str().unwrap()).collect()
 }
 
+fn generated_files(card: &Dpu) -> [Option<String>; 3] {
+    [FRR, "etc/frr/daemons", "etc/network/interfaces"].map(|name| card.read(name))
+}
+
 fn assert_is_as_before(card: &Dpu) {
     assert_eq!(card.running(), Tree::parse(OWN).unwrap());
     let revisions = Revisions::open(&card.dir).unwrap();
     assert!(!revisions.has_pending() && !revisions.has_trial());
     assert_eq!(card.read(STARTUP).as_deref(), Some(OWN));
+    assert_eq!(generated_files(card), generated_files(&owned_card()));
     assert_eq!(card.dir.installed_policy().unwrap_or_default(), "");
     for left in ["state/before-check", "dpu-agent-check.yaml", "dpu-agent-check.yaml.error", "nvue.yaml"] {
         assert!(!card.dir.join(left).exists(), "{left}");
@@ -153,7 +159,12 @@ async fn nothing_is_applied_if_hidden_secrets_could_not_be_put_back() {
 
 /// Sends a signal to a check while NVUE runs a sample, and waits for the check's end.
 async fn interrupt(card: &Dpu, with: Signal) {
-    // The check waits in `vtysh` until the signal is sent, and only once a sample runs.
+    disturb(card, |check| signal(check, with)).await;
+}
+
+/// Does something while NVUE runs a sample, and waits for the check to fail.
+async fn disturb(card: &Dpu, meanwhile: impl FnOnce(&tokio::process::Child)) {
+    // The check waits in `vtysh` until that is done, and only once a sample runs.
     let gate = "case \"$2\" in *running-config) touch {dpu}/waits; until [ -e {dpu}/goes ]; do sleep 0.02; done; \
         rm {dpu}/waits;; esac";
     let mut settings = card.config.clone();
@@ -163,7 +174,7 @@ async fn interrupt(card: &Dpu, with: Signal) {
     let mut child = command.stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
     until("a sample to run", || card.dir.join("waits").exists()).await;
     assert_ne!(card.running(), Tree::parse(OWN).unwrap());
-    signal(&child, with);
+    meanwhile(&child);
     card.write("goes", "");
     assert!(!child.wait().await.unwrap().success());
     until("the command to end", || !card.dir.join("waits").exists()).await;
@@ -199,6 +210,7 @@ async fn the_first_run_keeps_what_it_replaces_and_the_owner_can_go_back() {
             card.reach_by_rest().await;
         }
         card.write("kea-dhcp4.conf", "the owner's");
+        card.write(FRR, "router bgp 65001\n");
         for number in [1, 2] {
             controller.wants(crate::answers::answer(number));
             card.agent().keeping_former().pass().await;
@@ -206,6 +218,7 @@ async fn the_first_run_keeps_what_it_replaces_and_the_owner_can_go_back() {
         }
         assert_eq!(card.read("state/former/startup.yaml").as_deref(), Some(OWN));
         assert_eq!(card.read("state/former/dhcp.conf").as_deref(), Some("the owner's"));
+        assert_eq!(card.read("state/former/frr.conf").as_deref(), Some("router bgp 65001\n"));
         card.nv("nv config replace {dpu}/state/former/applied.yaml");
         card.nv("nv config apply -y");
         assert_eq!(card.running(), Tree::parse(OWN).unwrap());
@@ -220,4 +233,92 @@ async fn an_agent_that_follows_a_killed_check_keeps_the_owners_configuration_and
     card.agent().keeping_former().pass().await;
     assert!(card.runs(1) && !card.dir.join("state/before-check").exists());
     assert_eq!(Tree::parse(&card.read("state/former/applied.yaml").unwrap()).unwrap(), Tree::parse(OWN).unwrap());
+}
+
+#[tokio::test(flavor = "current_thread")]
+async fn a_card_that_is_configured_outside_nvue_gets_no_apply() {
+    for name in [FRR, "etc/network/interfaces"] {
+        for keeps_header in [false, true] {
+            let card = owned_card();
+            let header = if keeps_header { card.read(name).unwrap() } else { String::new() };
+            card.write(name, &format!("{header}the owner's line\n"));
+            let before = generated_files(&card);
+            let (code, _, stderr) = output(&card, &APPLY).await;
+            assert!(code == 2 && stderr.contains(name) && !has_applied(&card), "{stderr}");
+            assert_eq!(generated_files(&card), before);
+        }
+    }
+}
+
+#[tokio::test(flavor = "current_thread")]
+async fn the_copy_of_a_killed_check_is_never_put_over_a_newer_configuration() {
+    const NEWER: &str = "- set: {system: {hostname: newer}}";
+    for (verb, by_agent) in [("replace", false), ("patch", false), ("replace", true)] {
+        let (_controller, mut card) = new_dpu();
+        give_to_owner(&mut card);
+        interrupt(&card, Signal::KILL).await;
+        card.write("newer.yaml", NEWER);
+        card.nv(&format!("nv config {verb} {{dpu}}/newer.yaml"));
+        card.nv("nv config apply -y");
+        let newer = card.running();
+        if by_agent {
+            card.agent().keeping_former().pass().await;
+            assert_eq!(Tree::parse(&card.read("state/former/applied.yaml").unwrap()).unwrap(), newer);
+        } else {
+            let (code, _, stderr) = output(&card, &APPLY).await;
+            assert!(code == 2 && stderr.contains("somebody has configured the card since"), "{stderr}");
+            assert_eq!(card.running(), newer);
+        }
+        assert!(card.read("state/before-check.outdated/applied.yaml").unwrap().contains("own"));
+    }
+}
+
+#[tokio::test(flavor = "current_thread")]
+async fn the_agent_replaces_nothing_of_which_it_cannot_keep_a_copy_but_to_cut_the_host_off() {
+    let (controller, mut card) = new_dpu();
+    give_to_owner(&mut card);
+    card.write("state/former", "a file is in the way");
+    let mut agent = card.agent().keeping_former();
+    agent.pass().await;
+    assert!(controller.last_report().network_config_error().contains("cannot be kept") && !card.runs(1));
+    controller.forgets();
+    agent.pass().await;
+    assert_ne!(card.running(), Tree::parse(OWN).unwrap());
+}
+
+#[tokio::test(flavor = "current_thread")]
+async fn an_alert_that_would_hold_the_host_is_an_obstacle() {
+    for (state, ifreload, obstacles) in [
+        ("RUNNING", "true", &[][..]),
+        ("FATAL", "true", &["probe ServiceRunning nl2doca"]),
+        ("RUNNING", "false", &["probe Ifreload"]),
+    ] {
+        let mut card = owned_card();
+        card.configure(&json!({
+            "hbn": { "supervisorctl": ["env", "DPU_DIR={dpu}", "{bin}/supervisorctl"] },
+            "health": { "services": ["frr", "nl2doca"], "ifreload": [ifreload] },
+        }));
+        card.fails(serde_json::from_value(json!({ "services": { "nl2doca": state } })).unwrap());
+        let (code, report) = check(&card, &["check", "--output", "json"]).await;
+        let rows = report["parts"].as_array().unwrap().iter().filter(|row| row["is_obstacle"] == true);
+        assert_eq!(Vec::from_iter(rows.map(|row| row["subject"].as_str().unwrap())), obstacles);
+        assert_eq!(code == 0, obstacles.is_empty());
+    }
+}
+
+#[tokio::test(flavor = "current_thread")]
+async fn what_somebody_configures_during_a_check_stays() {
+    const NEWER: &str = "- set: {system: {hostname: newer}}";
+    let card = owned_card();
+    card.write("newer.yaml", NEWER);
+    disturb(&card, |_| {
+        ["nv config replace {dpu}/newer.yaml", "nv config apply -y"].into_iter().for_each(|it| card.nv(it))
+    })
+    .await;
+    assert_eq!(card.running(), Tree::parse(NEWER).unwrap());
+
+    let card = owned_card();
+    disturb(&card, |_| card.write(FRR, "router bgp 65001\n")).await;
+    assert_eq!(card.read(FRR).as_deref(), Some("router bgp 65001\n"));
+    assert!(card.read("state/before-check.outdated/applied.yaml").is_some());
 }

@@ -150,3 +150,22 @@ async fn a_virtual_function_is_up_while_the_instance_has_it() {
     dpu.agent().pass().await;
     assert!(!is_up(&dpu, "pf0vf0"), "it was made anew, and the agent restarted");
 }
+
+#[tokio::test]
+async fn a_cut_off_includes_the_second_port_and_each_agent_mends_the_first() {
+    let (controller, mut dpu) = new_dpu();
+    with_representors(&mut dpu, &["pf0hpf", "pf1hpf", "pf1vf0", "p1"]);
+    let mut agent = dpu.agent();
+    agent.pass().await;
+    for is_new_agent in [false, true] {
+        dpu.write("links/pf0hpf", "DOWN");
+        if is_new_agent {
+            agent = dpu.agent();
+        }
+        agent.pass().await;
+        assert!(is_up(&dpu, "pf0hpf"));
+    }
+    controller.wants(quarantined(answer(2)));
+    agent.pass().await;
+    assert_eq!(["pf0hpf", "pf1hpf", "pf1vf0", "p1"].map(|name| is_up(&dpu, name)), [false, false, false, true]);
+}

@@ -154,7 +154,7 @@ async fn people_can_have_a_dpu_checked() {
         "ok        controller\n",
         "ok        hbn.nv\n",
         "skipped   tls.ca: the controller is reached without TLS\n",
-        "skipped   DhcpServer: `dhcp.status` is not set",
+        "skipped   Ifreload: `health.ifreload` is not set",
     ] {
         assert!(stdout.contains(line), "{stdout}");
     }

@@ -32,7 +32,7 @@ fn reboot(dpu: &Dpu) {
     dpu.nv("nv config replace {dpu}/empty.yaml");
     dpu.nv("nv config apply -y");
     dpu.remove("kea-dhcp4.running");
-    dpu.write("state/applied/boot", "another");
+    dpu.remove("services.json");
 }
 
 #[tokio::test]

@@ -69,6 +69,7 @@ impl Dpu {
                 "check": command(&["kea-dhcp4", "-t"]),
                 "reload": command(&["supervisorctl", "restart", DHCP_PROGRAM]),
                 "stop": command(&["supervisorctl", "stop", DHCP_PROGRAM]),
+                "status": command(&["supervisorctl", "status", DHCP_PROGRAM]),
                 "nameservers": ["192.0.2.53"],
                 "provisioning_server": "192.0.2.54",
             },

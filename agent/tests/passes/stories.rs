@@ -22,6 +22,6 @@ macro_rules! files {
 }
 
 files!(
-    answering, asking, drifting, following, killed, orders, policy, ports, probing, refusing, releases, rest, silence,
-    trials, unverified, uplinks
+    answering, asking, drifting, following, killed, mending, orders, policy, ports, probing, refusing, releases, rest,
+    silence, trials, unverified, uplinks
 );

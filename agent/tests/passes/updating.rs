@@ -140,6 +140,22 @@ async fn a_build_that_does_not_report_gives_way_to_its_predecessor() {
 }
 
 #[tokio::test]
+async fn a_build_without_a_dhcp_server_is_refused_where_the_built_in_one_serves() {
+    let (controller, mut dpu) = new_dpu();
+    dpu.config["dhcp"] = json!({ "server": "builtin" });
+    let hbn = json!({
+        "root_dir": "{dpu}", "nvue_file": "/nvue.yaml", "policy_dir": "/etc/cumulus/acl/policy.d", "supervisorctl": ["false"],
+    });
+    dpu.configure(&json!({ "hbn": hbn }));
+    controller.wants(with(1, build(&controller, "[ \"$1\" != dhcp-server ] || exit 2")));
+    let _agent = start(&dpu);
+    steadily(&controller, "a refusal", |runs| runs.is_installed && runs.agent_error.contains("no DHCP server")).await;
+    let new = build(&controller, "");
+    controller.wants(with(1, new.clone()));
+    steadily(&controller, "a build with a server", |runs| runs.agent_sha256 == new.agent_sha256).await;
+}
+
+#[tokio::test]
 async fn a_build_that_fails_at_later_starts_is_given_up_without_the_controller() {
     let (controller, mut dpu) = new_dpu();
     dpu.configure(&json!({ "updates": { "probation_secs": 0 } }));

@@ -71,3 +71,7 @@
     acl again rule 1 action deny
     acl again rule 1 match ip dest-ip = 192.0.2.0/25
     interface pf0hpf_if acl again inbound
+- {on: etv_admin, server: builtin, replace: [in nameservers, in ntp_servers], loses: name servers}
+- {on: etv_admin, server: builtin, replace: ["{{ host.port }}:\n    address: {{ host.address }}\n    netmask", "other:\n    address: {{ host.address }}\n    netmask"], loses: its address}
+- {on: etv_admin, server: builtin, replace: ["gateway: {{ network.gateway }}", "gateway: 192.0.2.99"], loses: its gateway}
+- {on: etv_admin, server: builtin, replace: ["url: {{ boot.url }}", "url: elsewhere"], loses: its boot files}

@@ -25,6 +25,7 @@ const AGENT: &Layers = &[
     &[("https", &[])],
     &[("hbn", &[])],
     &[("health", &[])],
+    &[("dhcp", &[])],
     &[("controller", &[])],
     &[("desired", &[])],
     &[("metadata", &[])],

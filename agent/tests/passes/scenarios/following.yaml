@@ -31,6 +31,7 @@
             - { id: BgpPeeringTor, target: p1_if }
             - { id: BgpStats, target: null }
             - { id: ControlPlanePolicy, target: null }
+            - { id: DhcpServer, target: null }
             - { id: UplinkState, target: p0_if }
             - { id: UplinkState, target: p1_if }
 
@@ -38,7 +39,7 @@
   steps:
     - {}
     - passes: 3
-      then: { commands: [], probes: [vtysh -c show bgp summary json], written: [], reports: 1 }
+      then: { commands: [], probes: [supervisorctl status kea-dhcp4, vtysh -c show bgp summary json], written: [], reports: 1 }
 
 - scenario: a change counts as healthy only after a while
   start: nothing
@@ -116,23 +117,14 @@
           - supervisorctl restart kea-dhcp4
         runs: V1
 
-- scenario: after a boot the DHCP server looks for its interfaces once
-  steps:
-    - files: { state/applied/boot: another one }
-      restart: true
-      then: { ran: { restart kea-dhcp4: 1 }, reported: V1 }
-    - restart: true
-      then: { ran: { restart kea-dhcp4: 0 }, reported: V1 }
-
 - scenario: what NVUE has forgotten in a boot is applied again
   steps:
-    - files: { state/applied/boot: another one, empty.yaml: "- set: {}" }
+    - files: { empty.yaml: "- set: {}" }
       somebody: ["nv config replace {dpu}/empty.yaml", nv config apply -y]
       restart: true
       then: { reported: V1, runs: V1 }
     # Until NVUE has been asked, nothing is known to run.
-    - files: { state/applied/boot: a third one }
-      faults: [{ on: diff, says: "Error: Could not connect to nvued." }]
+    - faults: [{ on: diff, says: "Error: Could not connect to nvued." }]
       restart: true
       then: { reported: nothing }
 
@@ -192,6 +184,7 @@
     - dpu: { bgp: $bgp }
       then: { ran: { restart kea-dhcp4: 0 } }
     - dpu: {}
+      files: { services.json: null, kea-dhcp4.running: null }
       restart: true
       then: { ran: { restart kea-dhcp4: 1 }, reported: V1 }
     - restart: true

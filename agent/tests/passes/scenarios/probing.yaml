@@ -62,6 +62,45 @@
     - files: *files
       then: { alerts: [] }
 
+- scenario: while HBN is away nothing is tried, and its start ends no pause because there is none
+  cases:
+    - the same agent: { restart: false }
+      a new agent: { restart: true }
+    - the same container: { id: 261210ade8e2 }
+      a new container: { id: two }
+  settings: { <<: *hbn, period: { loop_secs: 30, longest_backoff_secs: 300 } }
+  files: *files
+  steps:
+    - dpu: { container: { state: "" } }
+      controller: Unavailable
+      restart: $restart
+    - controller: V2
+      passes: 3
+      then: { commands: [], error: none, alerts: [ContainerExists] }
+    # Only the newest configuration is applied.
+    - dpu: { container: { id: $id } }
+      files: { nv: null, services.json: null, kea-dhcp4.running: null }
+      then: { reported: V2, runs: V2, alerts: [], ran: { config replace: 1, "--confirm 1s": 1 } }
+
+- scenario: NVUE that starts after its container causes no pause
+  settings: { <<: *hbn, period: { loop_secs: 30, longest_backoff_secs: 300 } }
+  files: *files
+  steps:
+    - controller: V2
+      faults: [{ on: diff, complains: "Error: Could not connect to nvued." }]
+      passes: 2
+      then: { error: Could not connect to nvued }
+    - faults: []
+      then: { reported: V2, runs: V2 }
+
+- scenario: a service that an apply has restarted is looked at again soon
+  settings: { <<: *hbn, period: { loop_secs: 30, longest_backoff_secs: 300 } }
+  files: *files
+  steps:
+    - controller: V2
+      dpu: { services: { nl2doca: STARTING } }
+      then: { alerts: [ServiceRunning nl2doca], next_within_secs: 2 }
+
 - scenario: HBN that was started again is reached by its new id
   settings: *hbn
   files: *files

@@ -23,7 +23,7 @@
         probed: { GET /nvue_v1/revision/changeset%2Fagent%2F2: 5 }
         reported: V1
         runs: V1
-        report: { /dpu_health/successes/4/id: NvueApiRunning }
+        report: { /dpu_health/successes/5/id: NvueApiRunning }
 
 - scenario: by REST, what runs already is dropped and acknowledged
   rest: true

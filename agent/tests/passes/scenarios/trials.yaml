@@ -91,4 +91,5 @@
       faults: [{ on: vtysh, given: 192.0.2.12, times: 1, complains: failed to connect to any daemons }]
       then: { reported: nothing, nvue: V2, trial: false }
     - faults: []
+      files: { services.json: null, kea-dhcp4.running: null }
       then: { reported: V2, runs: V2, ran: { restart kea-dhcp4: 1 } }

@@ -90,7 +90,7 @@
 
 - scenario: a DHCP server that cannot listen again is not said to run
   steps:
-    - files: { state/applied/boot: another one }
+    - files: { services.json: null, kea-dhcp4.running: null }
       faults: [{ on: dhcp_start, complains: no such interface }]
       restart: true
       passes: 2

@@ -28,6 +28,8 @@ pub struct AgentSetup {
     pub controller: String,
     /// The `vtysh` command; if empty, BGP is not checked.
     pub vtysh: Vec<String>,
+    /// The `supervisorctl` command, if HBN has one.
+    pub supervisorctl: Vec<String>,
     /// The section `[dhcp]` of its configuration, in TOML; if empty: `server = "none"`.
     pub dhcp: String,
     /// Seconds that a change must run before it counts as healthy.
@@ -61,26 +63,34 @@ impl AgentProcess {
     pub fn new(lab: &Lab, programs: &Binaries, setup: &AgentSetup) -> Self {
         let directory = lab.subdirectory("agent");
         let text = |path: &Path| toml_text(&path.display().to_string());
-        let dpu = format!("DPU_DIR={}", lab.subdirectory("nvue").display());
+        let dpu = format!("DPU_DIR={}", Self::hbn_root(lab).display());
         let nv = ["env", &dpu, &programs.path("nv").display().to_string()].map(str::to_owned);
         let dhcp = if setup.dhcp.is_empty() { "server = \"none\"" } else { &setup.dhcp };
         let config = format!(
             "controller = {controller}\nmachine_id = \"{DPU_ID}\"\nstate_dir = {state}\n\
              [period]\nloop_secs = 0.3\npost_config_check_secs = {check:?}\n\
              [hbn]\nuplinks = [\"p0_if\", \"p1_if\"]\nnv = {nv}\nvtysh = {vtysh}\ncommand_timeout_secs = 60\n\
-             steady_secs = 0\nrepresentor_ip = []\npolicy_dir = {policy}\nnvue_file = {nvue}\n\
+             steady_secs = 0\nrepresentor_ip = []\nroot_dir = {root}\nnvue_file = \"/nvue.yaml\"\n\
+             supervisorctl = {supervisorctl}\n\
              [dhcp]\n{dhcp}\n",
             controller = toml_text(&setup.controller),
             state = text(&directory.join("state")),
             check = setup.post_config_check_secs,
             nv = toml_list(&nv),
             vtysh = toml_list(&setup.vtysh),
-            policy = text(&lab.subdirectory(&format!("nvue/{POLICY_DIR}"))),
-            nvue = text(&directory.join("nvue_startup.yaml")),
+            root = text(&Self::hbn_root(lab)),
+            supervisorctl = toml_list(&setup.supervisorctl),
         );
         let path = directory.join("config.toml");
         std::fs::write(&path, config).unwrap_or_else(|error| panic!("{}: {error}", path.display()));
         Self { program: programs.path("dpu-agent"), config: path, log: directory.join("log"), process: None }
+    }
+
+    /// Returns the directory that stands for HBN's file system.
+    #[must_use]
+    pub fn hbn_root(lab: &Lab) -> PathBuf {
+        let _ = lab.subdirectory(&format!("nvue/{POLICY_DIR}"));
+        lab.path().join("nvue")
     }
 
     /// Starts the daemon.

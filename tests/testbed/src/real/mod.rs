@@ -17,6 +17,7 @@ mod parts;
 mod postgres;
 mod redfish;
 mod scripted;
+mod supervisor;
 
 use crate::Process;
 
@@ -31,6 +32,7 @@ pub use parts::{Part, api_client_program, missing, oidc_packages, require, valid
 pub use postgres::{Postgres, SITE_TEST_POSTGRES, shared_postgres};
 pub use redfish::{Emulator, EmulatorSettings};
 pub use scripted::{Listener, Script, ScriptedController, admin_answer};
+pub use supervisor::Supervisor;
 
 /// Starts a process.
 ///

@@ -21,6 +21,8 @@ pub enum Part {
     Dhcpd,
     /// `udhcpc`, the DHCP client of simulated hosts.
     DhcpClient,
+    /// `supervisord`, which runs the built-in DHCP server, and `dhclient` and `dhcpcd` as further clients.
+    Supervisor,
     /// User-Mode Linux, for VRFs.
     Guest,
     /// PostgreSQL's server programs.
@@ -55,6 +57,7 @@ impl Part {
             Self::Dhcp6 => "the Debian packages kea-dhcp6-server and dhcpcd-base",
             Self::Dhcpd => "the Debian package isc-dhcp-server",
             Self::DhcpClient => "the Debian package udhcpc",
+            Self::Supervisor => "the Debian packages supervisor, isc-dhcp-client and dhcpcd-base",
             Self::Guest => "the Debian packages user-mode-linux and busybox",
             Self::Postgres => "the Debian package postgresql",
             Self::Browser => "the Debian packages chromium and chromium-driver",
@@ -78,6 +81,7 @@ impl Part {
             Self::Tpm => ["swtpm", "swtpm_setup", "tpm2_pcrextend"].into_iter().all(|name| program(name).is_some()),
             Self::Dhcpd => program("dhcpd").is_some(),
             Self::DhcpClient => program("udhcpc").is_some(),
+            Self::Supervisor => ["supervisord", "dhclient", "dhcpcd"].into_iter().all(|name| program(name).is_some()),
             Self::Guest => program("linux.uml").is_some() && program("busybox").is_some(),
             Self::Postgres => postgres_program("initdb").is_some(),
             Self::Browser => program("chromium").is_some() && program("chromedriver").is_some(),
