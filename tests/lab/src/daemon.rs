@@ -48,12 +48,6 @@ impl Daemon<'_> {
         self.wait_until(ready)
     }
 
-    /// Sends it SIGHUP, and waits until it is `ready`.
-    pub(crate) fn reload(&self, ready: impl Fn() -> bool) -> Result<()> {
-        kill_process(self.process().with_context(|| format!("{} does not run", self.name))?, Signal::HUP)?;
-        self.wait_until(ready)
-    }
-
     fn wait_until(&self, ready: impl Fn() -> bool) -> Result<()> {
         until(PAUSE, || {
             ensure!(self.runs(), "{} of {} has ended: {}", self.name, self.node, self.log());

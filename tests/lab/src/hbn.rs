@@ -5,11 +5,11 @@ use std::{
     fs,
     io::ErrorKind,
     os::unix::process::CommandExt as _,
-    path::{Path, PathBuf},
+    path::PathBuf,
     process::{Command, ExitCode},
 };
 
-use anyhow::Result;
+use anyhow::{Context as _, Result};
 use clap::Parser as _;
 use testbed::{Answer, DpuDir, NvArgs, Revisions, Tree, run_acltool, run_nv, run_supervisorctl};
 
@@ -22,9 +22,8 @@ use crate::{
     topology::Dpu,
 };
 
-/// Commands that stand for a service manager. A Kea that runs already reads its file again.
-pub(crate) const START_KEA: &str = "start-kea";
-pub(crate) const STOP_KEA: &str = "stop-kea";
+/// This is supervisord's name for the DHCP server.
+const DHCP_SERVICE: &str = "dpu-agent-dhcpd";
 
 /// HBN on a DPU of the lab.
 pub(crate) struct Hbn(pub(crate) Dpu);
@@ -41,14 +40,15 @@ impl Hbn {
         let outcome = match program {
             "nv" => self.nv(&dir, words),
             "cl-acltool" => self.acltool(&dir, words),
-            "supervisorctl" => run_supervisorctl(&dir, words),
+            "supervisorctl" => match words {
+                [verb, name] if name == DHCP_SERVICE => self.supervise_dhcp(verb),
+                _ => run_supervisorctl(&dir, words),
+            },
             "vtysh" => Ok(match words {
                 [option, command] if option == "-c" => frr::ask_bgpd(self.0.name, command)
                     .map_or_else(|error| Answer::fails(format!("{error:#}\n")), Answer::says),
                 _ => Answer::fails("only -c COMMAND is known\n"),
             }),
-            START_KEA => self.start_kea().map(|()| Answer::default()),
-            STOP_KEA => self.kea().stop().map(|()| Answer::default()),
             _ => return inside(self.0.name, || Err(Command::new(program).args(words).exec().into())),
         };
         if let Err(error) = &outcome {
@@ -74,7 +74,7 @@ impl Hbn {
         let verb: Vec<&str> = words.iter().map(String::as_str).collect();
         if let ["config", "replace" | "patch", file] = verb[..] {
             // What is not YAML is left to the stand-in, which has NVUE's messages.
-            if let Ok(tree) = Tree::parse(&fs::read_to_string(file)?) {
+            if let Ok(tree) = Tree::parse(&fs::read_to_string(self.file(file.trim_start_matches('/')))?) {
                 Model::of(&tree, self.0.number)?;
             }
         }
@@ -129,7 +129,7 @@ impl Hbn {
     /// its configuration.
     pub(crate) fn lose_power(&self) -> Result<()> {
         ip(self.0.name, &UPLINKS.map(|uplink| format!("link set {uplink} down")))?;
-        self.kea().stop()?;
+        self.dhcp_server().stop()?;
         self.program(&Model::default())?;
         Ok(fs::remove_dir_all(self.file("nv"))?)
     }
@@ -155,28 +155,22 @@ impl Hbn {
         self.load(saved)
     }
 
-    fn kea(&self) -> Daemon<'_> {
-        Daemon { node: self.0.name, name: "kea" }
+    fn dhcp_server(&self) -> Daemon<'_> {
+        Daemon { node: self.0.name, name: "dhcp" }
     }
 
-    pub(crate) fn kea_config(&self) -> PathBuf {
-        self.file("kea-dhcp4.conf")
-    }
-
-    fn start_kea(&self) -> Result<()> {
-        let (kea, place) = (self.kea(), directory(self.0.name));
-        if kea.runs() {
-            let reloads = || kea.log().matches("DHCP4_DYNAMIC_RECONFIGURATION_SUCCESS").count();
-            let before = reloads();
-            return kea.reload(|| reloads() > before);
+    /// Does supervisord's part for the DHCP server, with the command of the entry that the agent has written.
+    fn supervise_dhcp(&self, verb: &str) -> Result<Answer> {
+        let server = self.dhcp_server();
+        if verb == "restart" {
+            let entry = fs::read_to_string(self.file(&format!("etc/supervisor/conf.d/{DHCP_SERVICE}.conf")))?;
+            let line = entry.lines().find_map(|line| line.strip_prefix("command = ")).context("no command")?;
+            let line = line.replace("/var/support", &self.file("var/support").to_string_lossy());
+            server.stop()?;
+            server
+                .start(Command::new("sh").args(["-c", &format!("exec {line}")]), || server.log().contains(" runs"))?;
         }
-        let mut command = Command::new("kea-dhcp4");
-        command.arg("-c").arg(self.kea_config()).env("KEA_PIDFILE_DIR", &place).env("KEA_LOCKFILE_DIR", &place);
-        kea.start(&mut command, || kea.log().contains("DHCP4_STARTED"))
+        let is_down = verb == "status" && !server.runs();
+        Ok(if is_down { Answer::complains(format!("{DHCP_SERVICE} STOPPED\n")) } else { Answer::default() })
     }
-}
-
-/// The directory of Kea's hook libraries, where Debian's package puts them.
-pub(crate) fn kea_hooks() -> PathBuf {
-    Path::new("/usr/lib").join(format!("{}-linux-gnu/kea/hooks", std::env::consts::ARCH))
 }

@@ -213,7 +213,7 @@ impl Play {
             let got = self.hosts.lease(Port::named(name)?)?;
             self.row(&Row {
                 from: name.clone(),
-                to: "Kea".into(),
+                to: "its DPU".into(),
                 what: format!("DHCP {}", wanted.to_string().trim_end_matches("/32")),
                 should: "lease".into(),
                 seen: if got.is_some() { "lease" } else { "none" }.into(),

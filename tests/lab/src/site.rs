@@ -22,7 +22,7 @@ use tokio::runtime::{Builder, Runtime};
 
 use crate::{
     daemon::directory,
-    hbn::{Hbn, START_KEA, STOP_KEA, kea_hooks},
+    hbn::Hbn,
     packet::Recipe,
     scenario::Scenario,
     topology::{BOOT_SERVER, Dpu, Machines, ROUTE_SERVER, VNIS},
@@ -314,17 +314,11 @@ fn start_agent(site: &Site, dpu: Dpu, templates: Option<&Path>, changes: &Map<St
             "confirm_secs": 600,
             "steady_secs": 0,
             "representor_ip": [],
-            "policy_dir": hbn.file(POLICY_DIR),
-            "nvue_file": hbn.file("nvue.yaml"),
+            "supervisorctl": command("supervisorctl"),
+            "root_dir": place,
+            "nvue_file": "/nvue.yaml",
         },
-        "dhcp": {
-            "server": "kea",
-            "config_file": hbn.kea_config(),
-            "reload": command(START_KEA),
-            "stop": command(STOP_KEA),
-            "kea_hooks": kea_hooks(),
-            "provisioning_server": BOOT_SERVER.address,
-        },
+        "dhcp": { "server": "builtin", "provisioning_server": BOOT_SERVER.address },
     });
     merge(&mut config, &Value::Object(changes.clone()));
     if let Some(templates) = templates {
