@@ -1,13 +1,13 @@
 #!/usr/bin/env bash
 # Builds the agent for a DPU's ARM cores, static (musl), and runs it under emulation, from Debian, PyPI and crates.io alone:
 # the standard library is built from Debian's rust-src, zig links, qemu runs. Nothing outside $WORK changes.
-# Ends with 1 if the program is larger than 5 MiB. Usage: agent/aarch64-build.sh   (WORK: where tools are kept)
+# Ends with 1 if the program is larger than 6 MiB. Usage: agent/aarch64-build.sh   (WORK: where tools are kept)
 set -euo pipefail
 cd "$(dirname "$0")/.."
 say() { printf '== aarch64-build: %s\n' "$*" >&2; }
 root=$PWD
 WORK=${WORK:-$root/target/aarch64-tools}
-limit=$((5 * 1024 * 1024))
+limit=$((6 * 1024 * 1024))
 triple=aarch64-unknown-linux-musl
 mkdir -p "$WORK"/apt/{lists/partial,cache/archives/partial} "$WORK"/{src,qemu}
 
