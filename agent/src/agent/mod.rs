@@ -21,7 +21,7 @@ use types::{HealthAlert, HealthReport, steady_now, system_now};
 
 use crate::{
     Settings,
-    apply::{Policy, Representors},
+    apply::{Policy, Representors, silence_builtin_server},
     config::ProbeFamily,
     controller::{Fetched, Instruction, Report, Retry, Site, StreamEvent},
     desired::Desired,
@@ -29,7 +29,7 @@ use crate::{
     health::{self, Findings, Probe, Severity},
     metadata::MetadataService,
     program::Program,
-    render::{Expectations, HostInterfaces},
+    render::{DhcpServer, Expectations, HostInterfaces},
     state::{AppliedDir, Digest, FailedTrials, Marker, StatusFile},
 };
 use dhcp_watch::DhcpWatch;
@@ -108,6 +108,9 @@ impl Agent {
         std::fs::create_dir_all(&state_dir)
             .and_then(|()| AppliedDir::new(&state_dir).remove_boot_record())
             .map_err(|source| AgentError::StateDir { path: state_dir.clone(), source })?;
+        if settings.dhcp.server != DhcpServer::Builtin {
+            silence_builtin_server(&settings.hbn);
+        }
         Ok(Self::open(settings))
     }
 

@@ -114,6 +114,16 @@ impl BuiltinServer<'_> {
     }
 }
 
+/// Makes a built-in server answer nobody once the settings name another, because nothing keeps its file current then.
+pub(crate) fn silence_builtin_server(hbn: &HbnSection) {
+    let path = under(&hbn.root_dir, &file());
+    if path.exists()
+        && let Err(error) = fs::remove_file(&path)
+    {
+        tracing::error!("the built-in DHCP server may still answer the host: {}: {error}", path.display());
+    }
+}
+
 fn program() -> PathBuf {
     Path::new(DIRECTORY).join("dhcp-server")
 }

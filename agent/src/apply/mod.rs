@@ -38,7 +38,7 @@ use crate::{
 };
 
 pub(crate) use backup::dhcp_in_doubt;
-pub(crate) use builtin_dhcp::copy_own_program;
+pub(crate) use builtin_dhcp::{copy_own_program, silence_builtin_server};
 pub(crate) use dhcp::{DhcpService, on_disk};
 pub(crate) use dhcp_fault::DhcpFault;
 pub(crate) use former::{FormerCopy, SAMPLE_LOOPBACK, keep_former};

@@ -51,3 +51,10 @@
     - files: { empty.yaml: "- set: {}" }
       somebody: ["nv config replace {dpu}/empty.yaml", nv config apply -y]
       then: { reported: V1, runs: V1, ran: { "--confirm 1s": 0 } }
+
+- scenario: a built-in server that the settings no longer name answers nobody
+  settings: { hbn: { root_dir: "{dpu}", nvue_file: /nvue.yaml, policy_dir: /etc/cumulus/acl/policy.d } }
+  steps:
+    - files: { var/support/dpu-agent/dhcp-server.yaml: a former tenant's address }
+      restart: true
+      then: { files: { var/support/dpu-agent/dhcp-server.yaml: null }, runs: V1 }
