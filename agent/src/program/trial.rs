@@ -16,6 +16,8 @@ use crate::{
 
 /// Set for a build on trial.
 const ON_TRIAL: &str = "DPU_AGENT_ON_TRIAL";
+/// A program exits with this status if it does not know a command.
+const USAGE_ERROR: i32 = 2;
 
 impl Program {
     /// How a build on trial ends once it has reported. No program that is not an agent does so by chance.
@@ -55,7 +57,8 @@ impl Program {
     async fn lacks_dhcp_server(&self, build: &Build, settings: &Settings) -> bool {
         let program = self.path_of(&build.digest, &settings.state_dir).display().to_string();
         let asked = run(&[program], &["dhcp-server", "--help"], settings.hbn.command_timeout).await;
-        asked.is_ok_and(|output| !output.success())
+        // The trial finds a better reason for a build that fails in another way.
+        asked.is_ok_and(|output| output.status.code() == Some(USAGE_ERROR))
     }
 
     /// Returns the record in which `build` is the current one.
