@@ -46,12 +46,15 @@ impl Agent {
     /// has taken away must not stay: it would draw another server's traffic.
     async fn fall_back(&mut self, is_being_tried: bool) {
         // An intent that could not be stored may have been a cut-off.
-        let Some(marker) = self.dpu.marker().filter(|_| self.desired.last().is_some()) else { return };
+        if self.desired.last().is_none() {
+            return;
+        }
+        let Some(marker) = self.dpu.marker() else { return };
         let is_target = self.desired.target().is_some_and(|target| target.nvue == marker.nvue);
         if is_target || !self.fallbacks.may_try(&(), steady_now()) {
             return;
         }
-        let ran = marker.versions.as_ref().filter(|_| !marker.duties.quarantine);
+        let ran = if marker.duties.quarantine { None } else { marker.versions.as_ref() };
         let restored = match ran.and_then(|ran| self.desired.without_left_addresses(ran)) {
             Some(former) => self.apply_in_any_form(former, false).await.map(drop).map_err(|fault| fault.reason),
             None if is_being_tried => return,
@@ -151,9 +154,10 @@ impl Agent {
     /// Whether the target is only a tenant's edit that has no version yet, and would prolong the wait after the last
     /// change. The controller gives it one once the host has been restarted for its tenant.
     fn waits_for_restart(&self, target: &Target) -> bool {
-        let Some(marker) = self.dpu.marker().filter(|_| self.was_settling && self.dpu.is_verified()) else {
+        if !self.was_settling {
             return false;
-        };
+        }
+        let Some(marker) = self.dpu.verified_marker() else { return false };
         let is_edit = !target.cuts_off_host() && marker.versions == target.versions;
         is_edit && self.last_resort().is_some_and(|unedited| self.plan_for(&unedited).is_empty())
     }
@@ -181,9 +185,10 @@ impl Agent {
         let mut first = None;
         loop {
             let Err(fault) = self.apply_once(&target, is_reachable).await else { return Ok(target) };
-            let Some(next) = is_refusal(&target, &fault).then(|| target.after_refusal(&fault.reason)).flatten() else {
-                return Err(first.filter(|_| is_refusal(&target, &fault)).unwrap_or(fault));
-            };
+            if !is_refusal(&target, &fault) {
+                return Err(fault);
+            }
+            let Some(next) = target.after_refusal(&fault.reason) else { return Err(first.unwrap_or(fault)) };
             tracing::warn!(detours = ?next.detours, "another form is tried: {}", self.desired.redacted(&fault.reason));
             first.get_or_insert(fault);
             target = next;

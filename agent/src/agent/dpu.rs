@@ -158,12 +158,17 @@ impl Dpu {
         matches!(self.running, Running::Verified(_))
     }
 
-    /// The versions that are known to run; none while that is uncertain, or while the DPU is isolated.
-    pub(super) fn verified_versions(&self) -> Option<&Versions> {
+    /// Returns the marker if it is known to be true.
+    pub(super) fn verified_marker(&self) -> Option<&Marker> {
         match &self.running {
-            Running::Verified(marker) => marker.versions.as_ref(),
+            Running::Verified(marker) => Some(marker),
             Running::Nothing | Running::Unverified(_) => None,
         }
+    }
+
+    /// The versions that are known to run; none while that is uncertain, or while the DPU is isolated.
+    pub(super) fn verified_versions(&self) -> Option<&Versions> {
+        self.verified_marker()?.versions.as_ref()
     }
 
     /// What runs, for people.

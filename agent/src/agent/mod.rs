@@ -229,7 +229,7 @@ impl Agent {
 
     /// Starts the DHCP server again if it does not serve the configuration that runs. Returns true if that was tried.
     async fn mend_dhcp(&mut self, findings: &Findings) -> bool {
-        let Some(marker) = self.dpu.marker().filter(|_| self.dpu.is_verified()) else { return false };
+        let Some(marker) = self.dpu.verified_marker() else { return false };
         let is_due = self.dhcp.is_due(findings, self.dpu.expected().dhcp_served, &self.settings, steady_now());
         if is_due {
             self.dhcp.repair(&marker.duties, &self.settings, steady_now()).await;
@@ -348,7 +348,7 @@ impl Agent {
     async fn set_representors(&mut self) {
         if self.desired.cuts_off_host() {
             self.representors.cut_off(&self.settings.hbn).await;
-        } else if let Some(marker) = self.dpu.marker().filter(|_| self.dpu.is_verified()) {
+        } else if let Some(marker) = self.dpu.verified_marker() {
             self.representors.follow(marker, &self.settings.hbn).await;
         }
     }
@@ -436,7 +436,7 @@ impl Agent {
             return;
         }
         let public_routing = self.desired.public_routing();
-        let runs = self.dpu.verified_versions().filter(|_| self.dhcp.fault().is_none());
+        let runs = if self.dhcp.fault().is_none() { self.dpu.verified_versions() } else { None };
         let ports = match runs {
             Some(_) => HostPorts::observe(&self.settings).await,
             None => HostPorts::default(),

@@ -85,8 +85,8 @@ async fn sample(
         let sessions = peering(settings).await;
         *was_hbn_silent |= sessions.is_none();
         let sessions = sessions.unwrap_or_default();
-        if let Some(loss) = before.peering.loss(&sessions).or_else(|| sessions.lack().filter(|_| before.needs_sessions))
-        {
+        let lack = if before.needs_sessions { sessions.lack() } else { None };
+        if let Some(loss) = before.peering.loss(&sessions).or(lack) {
             return Err(loss);
         }
     }

@@ -19,7 +19,7 @@ use crate::{
         under,
     },
     hbn::{dhcp_server_answers, pause, run, with_dhcp_log},
-    state::write_public,
+    state::{remove, write_public},
 };
 
 const OWN_PROGRAM: &str = "/proc/self/exe";
@@ -49,6 +49,7 @@ impl BuiltinServer<'_> {
             return Ok(());
         }
         let unwritten = |path: PathBuf| move |source| DhcpFault::File { path, source };
+        // A copy that looks right can still be damaged, or be in a directory that the server cannot enter.
         copy_own_program(&self.program_file()).map_err(unwritten(self.program_file()))?;
         write_public(&self.entry_file(), entry().as_bytes()).map_err(unwritten(self.entry_file()))?;
         if self.answers_file().exists() {
@@ -118,7 +119,7 @@ impl BuiltinServer<'_> {
 pub(crate) fn silence_builtin_server(hbn: &HbnSection) {
     let path = under(&hbn.root_dir, &file());
     if path.exists()
-        && let Err(error) = fs::remove_file(&path)
+        && let Err(error) = remove(&path)
     {
         tracing::error!("the built-in DHCP server may still answer the host: {}: {error}", path.display());
     }

@@ -32,8 +32,9 @@ pub(crate) struct FormerCopy {
     directory: PathBuf,
 }
 
-/// Keeps what the card has, unless an agent has changed it already. Fails if a file cannot be copied. If only NVUE does
-/// not show its configuration, that is logged: its files have the same, and the DPU has to follow its site.
+/// Keeps what the card has, unless an agent has changed it already. Fails if a file cannot be copied, or if NVUE cannot
+/// tell whether a check's copy is still the card's. If NVUE only does not show the configuration to be copied, that is
+/// logged: its files have the same, and the DPU has to follow its site.
 pub(crate) async fn keep_former(settings: &Settings, applied: &AppliedDir, has_marker: bool) -> Result<(), String> {
     let former = FormerCopy { directory: settings.state_dir.join("former") };
     let is_first = !has_marker && !applied.notes(Note::Applying) && !former.exists();
@@ -41,7 +42,7 @@ pub(crate) async fn keep_former(settings: &Settings, applied: &AppliedDir, has_m
     let as_text = |error: io::Error| format!("cannot move {}: {error}", of_check.directory.display());
     if of_check.exists() {
         // A check was killed, so the card may run a sample. No later check may put its copy over a site's configuration.
-        if is_first && of_check.is_outdated(&settings.hbn).await != Ok(true) {
+        if is_first && !of_check.is_outdated(&settings.hbn).await? {
             return of_check.move_to(&former).map_err(as_text);
         }
         of_check.set_aside().map_err(as_text)?;

@@ -42,8 +42,8 @@ pub(super) async fn rows(settings: &Settings, targets: &[(Sample, Target)]) -> V
 /// Starts a copy of this program in HBN, as far as it goes before it answers anybody.
 async fn builtin(settings: &Settings, targets: &[(Sample, Target)]) -> CardRow {
     let hbn = &settings.hbn;
-    if let Some(missing) = hbn.dhcp_service_file_here().parent().filter(|directory| !directory.is_dir()) {
-        return CardRow::missing(BUILTIN, &format!("there is no directory {}", missing.display()), true);
+    if let Err(missing) = super::workplace::has_directory(&hbn.dhcp_service_file_here()) {
+        return CardRow::missing(BUILTIN, &missing.to_string(), true);
     }
     let directory = hbn.nvue_file.with_file_name("dpu-agent-check");
     let [program, file] = ["dhcp-server", DhcpServer::Builtin.file_name()].map(|name| directory.join(name));

@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use super::{
     report::{CardRow, Exchange, RowOutcome},
     samples::Sample,
-    workplace::{CardError, has_nicos_agent},
+    workplace::check_no_nicos_agent,
 };
 use crate::{
     apply::{FormerCopy, Nvue, NvueDone, NvueFault, ReplaceOptions},
@@ -100,10 +100,13 @@ impl Offers<'_> {
         if self.is_interrupted.load(Ordering::Relaxed) {
             return Some(INTERRUPTED.to_owned());
         }
-        if has_nicos_agent("/proc".as_ref()) {
-            return Some(CardError::NicoRuns.to_string());
+        if let Err(error) = check_no_nicos_agent("/proc".as_ref()) {
+            return Some(error.to_string());
         }
-        self.applies_without?;
+        let applies = self.applies_without.is_some();
+        if !applies {
+            return None;
+        }
         match self.copy.is_outdated(self.hbn).await {
             Ok(false) => None,
             Ok(true) => Some("somebody else has configured the card".to_owned()),

@@ -21,6 +21,9 @@ pub enum CardError {
     /// NICo's agent runs, and could apply a sample that is pending.
     #[error("NICo's agent runs on this card; stop it first")]
     NicoRuns,
+    /// The kernel's list of processes cannot be read, so NICo's agent may run.
+    #[error("cannot tell whether NICo's agent runs, because the processes cannot be listed: {0}")]
+    NoProcessList(io::Error),
     /// An apply would overwrite these files, whose settings NVUE could not bring back.
     #[error("nothing is applied, because NVUE would overwrite what it has not written: {0}")]
     OutsideNvue(String),
@@ -77,9 +80,7 @@ impl Workplace {
         if StateDirLock::is_taken(state_dir).map_err(unusable)? {
             return Err(CardError::AgentRuns);
         }
-        if has_nicos_agent(Path::new("/proc")) {
-            return Err(CardError::NicoRuns);
-        }
+        check_no_nicos_agent(Path::new("/proc"))?;
         if settings.hbn.rest.is_some() {
             return Err(CardError::Rest);
         }
@@ -105,7 +106,7 @@ impl Drop for Workplace {
     }
 }
 
-fn has_directory(path: &Path) -> Result<(), CardError> {
+pub(super) fn has_directory(path: &Path) -> Result<(), CardError> {
     match path.parent().filter(|parent| !parent.as_os_str().is_empty() && !parent.is_dir()) {
         Some(missing) => Err(CardError::NoDirectory(missing.to_owned())),
         None => Ok(()),
@@ -113,10 +114,10 @@ fn has_directory(path: &Path) -> Result<(), CardError> {
 }
 
 /// Looks through the kernel's list of processes, which also has those in containers.
-pub(super) fn has_nicos_agent(processes: &Path) -> bool {
+pub(super) fn check_no_nicos_agent(processes: &Path) -> Result<(), CardError> {
     let name_of = |process: std::fs::DirEntry| std::fs::read_to_string(process.path().join("comm")).ok();
-    let mut names = std::fs::read_dir(processes).into_iter().flatten().flatten().filter_map(name_of);
-    names.any(|name| name.trim_end() == "forge-dpu-agent")
+    let mut names = std::fs::read_dir(processes).map_err(CardError::NoProcessList)?.flatten().filter_map(name_of);
+    if names.any(|name| name.trim_end() == "forge-dpu-agent") { Err(CardError::NicoRuns) } else { Ok(()) }
 }
 
 #[cfg(test)]
@@ -131,7 +132,8 @@ mod tests {
         {
             std::fs::create_dir(processes.path().join(id)).unwrap();
             std::fs::write(processes.path().join(id).join("comm"), name).unwrap();
-            assert_eq!(has_nicos_agent(processes.path()), is_found, "{name}");
+            assert_eq!(matches!(check_no_nicos_agent(processes.path()), Err(CardError::NicoRuns)), is_found, "{name}");
         }
+        assert!(matches!(check_no_nicos_agent(&processes.path().join("missing")), Err(CardError::NoProcessList(_))));
     }
 }

@@ -126,5 +126,5 @@ fn boot_options(request: &Request<'_>, port: &Ipv4Port) -> Vec<DhcpOption> {
         }
     }
     let is_ipxe = request.option(OptionCode::UserClass).is_some_and(|class| class == b"iPXE");
-    port.ipxe_script.iter().filter(|_| is_ipxe).map(|script| file(script)).collect()
+    if is_ipxe { port.ipxe_script.iter().map(|script| file(script)).collect() } else { Vec::new() }
 }

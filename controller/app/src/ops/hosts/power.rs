@@ -18,7 +18,9 @@ pub(super) fn power_refusal(queries: &RuleQueries, record: &HostRecord, asked: &
     let rules = &queries.rules().of(record);
     let host = &record.host.name;
     let state = &record.life.state;
-    if let Some(instance) = record.instance.as_ref().filter(|_| !asked.is_approved()) {
+    if let Some(instance) = &record.instance
+        && !asked.is_approved()
+    {
         return Some(format!(
             "has an instance of {}, which this can interrupt: confirm with `sitectl host power {host} … --force` (the \
              argument `approved=true`)",
@@ -88,8 +90,9 @@ pub(super) async fn complete_power_request(
     record: &HostRecord,
     mut asked: Request,
 ) -> Result<Request, OpError> {
-    let turns_off = Order::read(record, &asked).is_some_and(|order| order.turns_off());
-    let is_in_bulk = Order::read(record, &asked).is_some_and(|order| order.is_in_bulk());
+    let order = Order::read(record, &asked);
+    let turns_off = order.is_some_and(|order| order.turns_off());
+    let is_in_bulk = order.is_some_and(|order| order.is_in_bulk());
     if let Some(seconds) = asked.argument(GRACE_PERIOD) {
         let checked = if turns_off { power::grace_period(seconds) } else { Err("is only for `power_off`") };
         checked.map_err(|why| OpError::InvalidArgument(format!("the argument `{GRACE_PERIOD}` {why}")))?;
