@@ -15,7 +15,7 @@ mod prove;
 mod released;
 mod suite;
 
-pub use eval::{RuleSet, decide::Fallback, track::Seen, unsupplied::UnsetSwitch};
+pub use eval::{RuleSet, decide::Fallback, steps::StepStatus, track::Seen, unsupplied::UnsetSwitch};
 pub use ir::{
     decision::{Action, Argument, Decision, Delete, DpuStep, FailureChange, Fault, FaultKind, Go, OnFailure, Wait},
     diagnostic::{Diagnostic, LoadError, Place},
@@ -29,7 +29,10 @@ pub use ir::{
     purposes::Purposes,
     release_line::{extended_release, extends_line, stated_releases, with_release},
     signature::{ArgumentType, Impact, KnownAction, KnownArgument},
-    site::{SHIPPED_DIR, SITE_ORDERS, STEP_RECORDS, is_step_progress},
+    site::{
+        BEFORE_WIPE, SHIPPED_DIR, SITE_ORDERS, STEP_RECORDS, is_step_progress, is_step_run, is_waiting_phase,
+        step_of_record,
+    },
     snapshot::{
         ActionRecord, ActionStatus, Answer, Area, Attestation, Bmc, CauseNow, Consent, Credentials, Decommission,
         DpfPhase, Dpu, DpuHealth, Fact, FactId, FactType, Failure, Firmware, Hardware, HardwareHealth, HealthAlert,
@@ -46,11 +49,11 @@ pub use lang::{files::read_pack_files, format::format, load::verbs, options::Loa
 pub use load::{load_files, load_pack, load_pack_with};
 pub use prove::{
     Cause, Comparison, Consequence, HarmProof, HarmSite, ImpactOf, Proof, Safety, Sameness, Verdict, Violation,
-    WayStep, compare,
+    WayStep, compare, lost_alerts,
 };
 pub use suite::{
     CaseResult, Expectation, ExpectedAction, ExpectedDpu, SuiteResult, UntestedArm,
-    diff::{Change, ChangeKind, diff, invariant_changes, purpose_changes},
+    diff::{Change, ChangeKind, diff, invariant_changes, purpose_changes, site_diff},
     graph::{Graph, GraphAction, GraphArm, GraphRule, GraphState},
     read_tests, test_snapshots,
 };

@@ -49,6 +49,13 @@ fn what_could_pass_over_a_guard_or_would_never_apply_is_refused() {
         (r#"timeout("image_boot_wiat", minutes(1));"#.to_owned(), "image_boot_wait"),
         (r#"site_step("a").at("on_failure").count("boot_repairs");"#.to_owned(), "no lasting counter"),
         (r#"site_step("a").at("before_offer").when(|h| h.host.is_new).asks_for("validation");"#.to_owned(), ".once()"),
+        (r#"site_step("a").at("before_offer").every(days(1)).asks_for("validation");"#.to_owned(), "has no period"),
+        (
+            r#"site_step("a").at("while_idle").every(days(1)).once().asks_for("validation");"#.to_owned(),
+            "has no `.once`",
+        ),
+        (r#"site_step("a").at("when_stuck").asks_for("power_cycle");"#.to_owned(), "cannot ask for"),
+        (r#"withhold("a", |h| h.failure.cause == "Discovery");"#.to_owned(), "says nothing in a `withhold`"),
         (r#"action("billing.approve");"#.to_owned(), "site.billing.approve"),
         (r#"withhold("a", |h| reprovisioning_approved(h));"#.to_owned(), "reprovisioning_approved"),
         (format!(r#"site_step("a").at("before_wipe").orders("scout.clean"){waits};"#), "only the site's own work"),
@@ -86,9 +93,15 @@ fn a_function_that_is_not_offered_stays_the_sites_own() {
 }
 
 #[test]
+fn a_function_of_a_released_directory_can_have_the_name_of_a_later_verb() {
+    let rules = site(r#"fn every(h) { h.host.rack == "r1" } withhold("Mine", |h| every(h));"#);
+    assert_cases(&rules, "cases: [{ name: own, facts: { host.rack: r1 }, expect: { offered: false } }]");
+}
+
+#[test]
 fn steps_of_every_kind_at_every_place_keep_all_proofs() {
     let mut text = String::from(r#"action("site.work");"#);
-    for place in PLACES {
+    for place in PLACES.into_iter().chain(["when_stuck"]) {
         text += &format!(
             r#"site_step("{place}").at("{place}").when(|h| "a=b" in h.host.labels)
                 .orders("site.work").waits("Waiting").sla(hours(1)).passes_at_limit();"#
@@ -96,10 +109,69 @@ fn steps_of_every_kind_at_every_place_keep_all_proofs() {
     }
     let requests = ["validation", "power_cycle", "bmc_reset"];
     let asking = ["before_offer", "while_idle", "on_failure"].map(|place| requests.map(|request| (place, request)));
-    for (place, request) in asking.into_iter().flatten().chain([("on_failure", "retry")]) {
+    for (place, request) in asking.into_iter().flatten().chain([("on_failure", "retry"), ("when_stuck", "bmc_reset")]) {
         text += &format!(r#"site_step("{place}_{request}").at("{place}").asks_for("{request}");"#);
     }
+    for place in ["before_offer", "while_idle", "before_hand_over", "while_rented", "before_wipe", "on_failure"] {
+        text += &format!(
+            r#"site_step("{place}_off").at("{place}").when(|h| has_leak(h)).asks_for("power_off").may_interrupt("Leak");"#
+        );
+    }
     assert_proved(&site(&text));
+}
+
+#[test]
+fn a_line_that_can_never_act_or_end_is_reported() {
+    for (text, words) in [
+        (
+            r#"site_step("a").at("on_failure").when(|h| h.failure.cause == "Discovery").asks_for("retry");"#,
+            "step `a` can never act",
+        ),
+        (
+            r#"site_step("a").at("before_offer").when(|h| h.host.rack == "r1" && h.host.rack == "r2").asks_for("validation");"#,
+            "step `a` can never act",
+        ),
+        (r#"withhold("a", |h| "spare" in h.host.labels);"#, "no host has the label `spare`"),
+        (r#"withhold("a", |h| h.hardware.gpus > 8 && h.hardware.gpus < 4);"#, "can never apply"),
+    ] {
+        let said = match try_site(text) {
+            Ok(rules) => rules.idle_lines().iter().map(ToString::to_string).collect(),
+            Err(faults) => faults,
+        };
+        assert!(said.contains(words), "{text}: {said}");
+    }
+}
+
+#[test]
+fn a_step_that_takes_the_time_in_a_state_for_its_period_is_doubted() {
+    let doubts = |clock: &str| {
+        let rules = site(&format!(r#"site_step("a").at("while_idle"){clock}.asks_for("validation");"#));
+        rules.doubtful_steps().len()
+    };
+    assert_eq!(doubts(".when(|h| h.state.elapsed >= days(30))"), 1);
+    assert_eq!(doubts(".every(days(30))"), 0);
+}
+
+#[test]
+fn ignoring_one_sensor_reads_differently_from_ignoring_leaks() {
+    let lost = |operator: &str| {
+        let function =
+            format!(r#"fn is_false_alarm(h, part) {{ h.host.rack == "r1" {operator} part == "temperature Inlet" }}"#);
+        rules::lost_alerts(&site(""), &site(&function)).join("\n")
+    };
+    assert!(!lost("&&").contains("Leak"), "{}", lost("&&"));
+    assert!(lost("||").contains("alert Leak can no longer be raised"), "{}", lost("||"));
+}
+
+#[test]
+fn the_difference_of_two_directories_has_only_their_own_lines() {
+    let new = site(r#"timeout("image_boot_wait", minutes(30)); withhold("Spare", |h| h.host.rack == "r1");"#);
+    let old = site(r#"site_step("a").at("before_offer").asks_for("validation");"#);
+    let lines = Vec::from_iter(rules::site_diff(&old, &new).unwrap().iter().map(ToString::to_string));
+    assert_eq!(lines.len(), 3, "{lines:#?}");
+    for (line, words) in lines.iter().zip(["step a is gone", "Spare", "image_boot_wait"]) {
+        assert!(line.contains(words), "{lines:#?}");
+    }
 }
 
 #[test]
@@ -162,11 +234,41 @@ fn no_example_is_said_to_offer_or_harm_a_host() {
     for entry in std::fs::read_dir(testbed::workspace().join("rules/examples")).unwrap() {
         all.extend(rules::read_pack_files(&entry.unwrap().path(), "rhai", 10).unwrap());
     }
+    assert_eq!(load_site(&all).unwrap().idle_lines(), []);
+    // These two are meant to turn a host off, and to restart its BMC.
+    all.retain(|(name, _)| !["leak.rhai", "stuck_host.rhai"].contains(&name.as_str()));
     let comparison = rules::compare(&site(""), &load_site(&all).unwrap(), crate::proofs::shipped::impact);
     let mut told = Vec::from_iter(comparison.consequences.iter().map(|one| &one.what));
     assert!(told.len() > 8);
     told.retain(|what| ["can now offer", "destroy", "interrupt", "hold up"].iter().any(|words| what.contains(words)));
     assert!(told.is_empty(), "{told:?}");
+}
+
+#[test]
+fn a_failure_after_a_retry_is_counted_again_while_the_retries_stay_limited() {
+    let rules = site(
+        r#"counter("failures").kept_for_good(); site_step("a").at("on_failure").count("failures");
+        site_step("b").at("on_failure").asks_for("validation").times(2);"#,
+    );
+    assert_cases(
+        &rules,
+        "cases:
+  - name: retry
+    at: on_failure
+    expect: { go: Validation/RebootHost, counters: { failures: 1, step.b: 1 } }",
+    );
+}
+
+#[test]
+fn a_power_off_does_not_wait_for_a_rented_host_to_come_to_rest() {
+    let rules =
+        site(r#"site_step("a").at("while_rented").when(|h| has_leak(h)).asks_for("power_off").may_interrupt("a");"#);
+    assert_cases(
+        &rules,
+        "base: { instance.present: true, sensors.leaks: [ColdPlate] }
+cases:
+  - { name: stuck, facts: { state.path: Assigned/WaitingForNetworkConfig }, expect: { step: a } }",
+    );
 }
 
 #[test]

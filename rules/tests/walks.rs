@@ -160,7 +160,9 @@ fn walks_end_as_expected_and_cover_every_state_and_cause() {
 
     let declared = &rules.sources()["memory.rhai"];
     let causes = declared.split("failure_cause(\"").skip(1).map(|rest| rest.split('"').next().unwrap());
-    let unseen: Vec<&str> = causes.filter(|cause| *cause != "NoError" && !seen.causes.contains(*cause)).collect();
+    // Only a site's step fails a host with `StepRefused`, and the walks have none.
+    let unseen: Vec<&str> =
+        causes.filter(|cause| !["NoError", "StepRefused"].contains(cause) && !seen.causes.contains(*cause)).collect();
     assert!(unseen.is_empty(), "no walk comes to a host that failed with {unseen:#?}");
 }
 

@@ -2,8 +2,8 @@
 //!
 //! Periodic work falls due on many hosts at once, like a rotation of old passwords. It waits for its turn, and its host
 //! can be rented meanwhile. That would be wrong for a move that takes a faulty host away from tenants. So a move is
-//! periodic only if its arm has read that the time has come, and nothing that could mean a fault or a request. This needs
-//! no declaration, so it also holds for the packs of earlier releases and for a site's own rules.
+//! periodic if a step with `.every` asks for it. Any other is periodic only if its arm has read that the time has come,
+//! and nothing that could mean a fault or a request. That guess also serves the packs of earlier releases.
 
 use rules::{Decision, Explanation, FactSeen, Purpose, RuleSet, Snapshot, StateKind, StatePath};
 
@@ -56,6 +56,8 @@ pub(crate) struct PeriodicWork {
     pub(crate) otherwise: Explanation,
     /// The work's arm reads the clock, so the site's window does not apply.
     has_own_window: bool,
+    /// A step with `.every` asks for it.
+    pub(crate) is_declared: bool,
 }
 
 impl PeriodicWork {
@@ -73,7 +75,7 @@ impl PeriodicWork {
             has_own_window.get_or_insert(facts.iter().any(|fact| Sign::of(fact) == Sign::Clock));
             true
         });
-        Some(Self { state: go.to.clone(), otherwise, has_own_window: has_own_window? })
+        Some(Self { state: go.to.clone(), otherwise, has_own_window: has_own_window?, is_declared: is_declared(go) })
     }
 
     /// True if the work may begin at this time. A pack can have any window, so this asks whether its rules would begin
@@ -98,7 +100,12 @@ impl PeriodicWork {
 pub(crate) fn is_periodic(rules: &RuleSet, snapshot: &Snapshot, decision: &Decision, facts: &[FactSeen]) -> bool {
     let Decision::Go(go) = decision else { return false };
     let has = |sign| facts.iter().any(|fact| Sign::of(fact) == sign);
-    (has(Sign::Age) || has(Sign::Clock)) && !has(Sign::Urgency) && is_state_of_work(rules, snapshot, &go.to)
+    let looks_periodic = || (has(Sign::Age) || has(Sign::Clock)) && !has(Sign::Urgency);
+    (is_declared(go) || looks_periodic()) && is_state_of_work(rules, snapshot, &go.to)
+}
+
+fn is_declared(go: &rules::Go) -> bool {
+    go.actions.iter().any(|action| rules::is_step_run(&action.name))
 }
 
 /// False for a state in which a host is offered, set aside or taken out of the site.

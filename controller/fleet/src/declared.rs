@@ -13,6 +13,8 @@ pub const ALL: &[Declaration] = &[
     Declaration::of(&records::CLEANING_DUE),
     Declaration::of(&records::IS_NEW),
     Declaration::of(&records::FORMER_TENANT),
+    Declaration::of(&records::LAST_TENANT),
+    Declaration::of(&records::NEVER_OFFERED),
     Declaration::of(&records::TENANT_SYSTEM),
     Declaration::of(&records::BMC_ACCOUNTS_DUE),
     Declaration::of(&records::WITHDRAWN_LEASE),

@@ -22,8 +22,8 @@ pub use boot_relay::announce_boot_relay;
 pub use dpu::{SimDpu, run_dpus};
 pub use hbn::{CommandEffect, Hbn, NvueConfig, Output, ROUTE_SERVER};
 pub use host::{
-    Attestation, BmcFaults, BmcView, DpuCard, Power, SimBmc, SimHostConfig, SystemConfig, VendorBmc, VendorFaults,
-    controller_address, inventory_report, serve_bmcs,
+    Attestation, BmcFaults, BmcView, DpuCard, FAULT_DIRECTORIES, Power, SimBmc, SimHostConfig, SystemConfig, VendorBmc,
+    VendorFaults, controller_address, inventory_report, serve_bmcs,
 };
 #[cfg(feature = "agents")]
 pub use infiniband::run_fabric;

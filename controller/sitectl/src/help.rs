@@ -43,7 +43,7 @@ const HOST_GROUPS: &[Group] = &[
     },
     Group {
         heading: "troubleshooting",
-        commands: "explain history console sensors log image-log retry reset reset-counter event",
+        commands: "explain history console sensors log image-log retry pass-step reset reset-counter event",
     },
     Group {
         heading: "work on a host",

@@ -32,7 +32,8 @@ mod wipes;
 use std::time::SystemTime;
 
 use proto::site::{
-    Act, HostBmcsRequest, HostDetail, HostEvent, HostHistoryRequest, HostRef, LabelHostRequest, ResetCounterRequest,
+    Act, HostBmcsRequest, HostDetail, HostEvent, HostHistoryRequest, HostRef, LabelHostRequest, PassStepRequest,
+    ResetCounterRequest,
 };
 
 use self::columns::labels;
@@ -207,6 +208,17 @@ pub(crate) enum HostCommand {
     /// Leaves a test out of a host's further validations; needs --reason
     #[command(after_help = "Example:\n  sitectl host waive-test host-1 pcie --reason 'riser has 8 lanes'")]
     WaiveTest(validations::WaiveArgs),
+    /// Lets one host go on from a site's step at which it waits
+    #[command(after_help = "Example:\n  sitectl host pass-step host-1 update_window --reason 'urgent fix'")]
+    PassStep {
+        /// Machine id or name
+        host: String,
+        /// Name of the step, as `host explain` shows it
+        step: String,
+        /// Agrees that the host's disks are erased, which a step before the wipe needs
+        #[arg(long)]
+        erase: bool,
+    },
     /// Sets a counter that the rules keep for good to 0
     #[command(after_help = "Example:\n  sitectl host reset-counter host-1 failed_validations")]
     ResetCounter {
@@ -338,6 +350,11 @@ pub(crate) async fn run(command: HostCommand, mut controller: Controller, format
         HostCommand::Validations { host } => format
             .answer(&site.list_validations(HostRef { host }).await.map_err(failure)?.into_inner(), validations::text),
         HostCommand::WaiveTest(waiver) => waiver.run(controller, format).await,
+        HostCommand::PassStep { host, step, erase } => {
+            let text = format!("{host} goes on from the step {step}");
+            site.pass_step(PassStepRequest { host, step, erase }).await.map_err(failure)?;
+            format.answer(&serde_json::json!({}), |_| text)
+        }
         HostCommand::ResetCounter { host, counter } => {
             let text = format!("{counter} of {host} is 0");
             site.reset_counter(ResetCounterRequest { host, counter }).await.map_err(failure)?;

@@ -439,7 +439,9 @@ async fn until(
                 return Ok(found);
             }
             if state == "terminated" {
-                return Err(Failure::NotFound(format!("instance {} is gone", id.value)));
+                let why = found.as_ref().map(view::details_of).filter(|details| !details.is_empty());
+                let why = why.map(|details| format!(": {details}")).unwrap_or_default();
+                return Err(Failure::NotFound(format!("instance {} is gone{why}", id.value)));
             }
             let view = view(controller, found.unwrap_or_default()).await?;
             if wanted == "ready"

@@ -7,7 +7,7 @@ use std::{
 
 use proto::site::{
     ListWorkRequest, ListWorkResponse, ReportedFact, TakeWorkRequest, WorkArgument, WorkDone, WorkFailed, WorkOrder,
-    WorkRef, WorkReport, work_argument::Value, work_report::Report,
+    WorkRef, WorkRefused, WorkReport, work_argument::Value, work_report::Report,
 };
 use types::one_line;
 
@@ -68,7 +68,17 @@ pub(crate) enum WorkCommand {
         #[arg(long = "fact", value_name = "FACT=VALUE", value_parser = pair)]
         facts: Vec<(String, String)>,
     },
-    /// Reports that the work cannot be done
+    /// Answers a site's own order with a final no, so that it is not given again
+    #[command(after_help = "Example:\n  sitectl work refuse 3fa2b1c0 'the account has no credit'")]
+    Refuse {
+        /// Id of the work order, or a prefix of it
+        order: String,
+        /// Why; before the hand-over, the tenant is shown this too
+        reason: String,
+        #[command(flatten)]
+        holder: Holder,
+    },
+    /// Reports that the work could not be done this time
     #[command(after_help = "Example:\n  sitectl work fail 3fa2b1c0 'the card does not answer'")]
     Fail {
         /// Id of the work order, or a prefix of it
@@ -131,6 +141,10 @@ pub(crate) async fn run(command: WorkCommand, mut controller: Controller, format
             let report = Report::Done(WorkDone { facts: facts.collect() });
             let order = end(&mut controller, order, holder, report).await?;
             format.answer(&order, |order| format!("{} is done", named(order)))
+        }
+        WorkCommand::Refuse { order, reason, holder } => {
+            let order = end(&mut controller, order, holder, Report::Refused(WorkRefused { reason })).await?;
+            format.answer(&order, |order| format!("{} is refused", named(order)))
         }
         WorkCommand::Fail { order, reason, holder } => {
             let order = end(&mut controller, order, holder, Report::Failed(WorkFailed { reason })).await?;

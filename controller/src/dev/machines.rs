@@ -14,7 +14,7 @@ use app::machine_ids::{dpu_id, host_id};
 use bmc::{Redfish, RedfishSettings, Secret};
 use futures_util::future::try_join_all;
 use proto::MachineId;
-use simulator::{DpuCard, SimDpu, VendorBmc, dpu_name, host_name};
+use simulator::{DpuCard, FAULT_DIRECTORIES, SimDpu, VendorBmc, dpu_name, host_name};
 
 use super::{
     measured_boot::Tpms,
@@ -223,6 +223,7 @@ impl Machines {
         let drive = directory.join(FAILING_DRIVE);
         let account = directory.join(NEW_ACCOUNT);
         [&leak, &drive, &account].into_iter().try_for_each(std::fs::create_dir_all)?;
+        FAULT_DIRECTORIES.into_iter().try_for_each(|name| std::fs::create_dir_all(directory.join(name)))?;
         self.failing().iter().try_for_each(|host| std::fs::write(drive.join(&host.machine.name), ""))?;
         let machines: Vec<_> = self.hosts.iter().chain([&self.spare_host]).map(|host| host.machine.clone()).collect();
         tokio::spawn(async move {

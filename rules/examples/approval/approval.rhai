@@ -1,4 +1,4 @@
-// An outside service approves each tenant before it gets a host.
+// An outside service approves each tenant before it gets a host. If it refuses, the instance fails.
 extends("0.7.0");
 
 action("site.approve", #{ tenant: "text" }).within(hours(4));

@@ -1,4 +1,5 @@
 // A service stresses each host with the label `burn_in=yes` once, before any tenant can get it.
+// If the service refuses the order, the host fails.
 extends("0.7.0");
 
 action("site.burn_in", #{ hours: "int" }).within(hours(30)).destroys();

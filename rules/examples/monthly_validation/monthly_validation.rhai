@@ -1,6 +1,5 @@
-// A host that has been idle for a month is validated again. The hosts take turns, so that some stay on offer.
+// A free host is validated once a month. The hosts take turns, so that some stay on offer.
 extends("0.7.0");
 
-timeout("idle_validation", days(30));
-site_step("monthly_validation").at("while_idle").when(|h| h.state.elapsed >= timeout("idle_validation"))
+site_step("monthly_validation").at("while_idle").every(days(30))
     .asks_for("validation");

@@ -46,6 +46,7 @@ impl<'a> Contribution<'a> {
         }
         let message = env.host.hardware.named_in(&env.host.infiniband.named_in(&alert.message));
         let (message, since) = env.host.sensors.named_in(&message);
+        let message = env.host.host.named_in(message);
         Cow::Owned(HealthAlert { message, in_alert_since: since.map(Timestamp::from_micros), ..alert.clone() })
     }
 }

@@ -12,7 +12,7 @@ pub(crate) mod health;
 pub(crate) mod prepared;
 pub(crate) mod reported;
 mod settings;
-mod steps;
+pub(crate) mod steps;
 mod tenancy;
 pub(crate) mod time;
 pub(crate) mod track;

@@ -4,7 +4,7 @@ use crate::{
     eval::RuleSet,
     ir::{
         pack::{Arm, StateKind},
-        site::SiteStep,
+        site::{Phase, SiteStep},
         snapshot::Snapshot,
         trace::{ArmResult, Decided},
     },
@@ -13,7 +13,63 @@ use crate::{
 /// A step that passes at its limit has so many seconds more to do that, before its host counts as overdue.
 const TIME_TO_PASS: i64 = 60;
 
+/// How far one host has come with one of the site's steps.
+#[derive(Debug, Clone, Copy)]
+#[non_exhaustive]
+pub struct StepStatus<'a> {
+    /// The step's name.
+    pub name: &'a str,
+    /// The name of its place.
+    pub place: &'a str,
+    /// The name of its work order, if it gives one.
+    pub order: Option<&'a str>,
+    /// It runs beside the host's own decision, and holds nothing up.
+    pub is_aside: bool,
+    /// The host has begun to wait at it in its present state.
+    pub is_waiting: bool,
+    /// It would hold the host at its place. That includes a step whose condition cannot be evaluated.
+    pub is_open: bool,
+    /// The host has passed it, and does not run it again yet.
+    pub has_passed: bool,
+    /// The seconds after which it passes by itself, if it does.
+    pub passes_after: Option<i64>,
+    /// The host has waited at it for that long.
+    pub is_time_up: bool,
+}
+
 impl RuleSet {
+    /// Returns how far the host has come with each of the site's steps that can wait.
+    #[must_use]
+    pub fn step_statuses(&self, host: &Snapshot) -> Vec<StepStatus<'_>> {
+        let env = self.env(host);
+        let waiting = self.site.steps.iter().filter(|step| step.limit.is_some());
+        let statuses = waiting.map(|step| {
+            let has_passed = host.state.counters.get(&*step.record) >= Some(&(Phase::Passed as i64));
+            let passes_after = step.limit.filter(|_| step.passes_at_limit);
+            let began_at = host.state.actions.get(&*step.record).filter(|_| step.is_running(host)).map(|line| line.at);
+            let waited = began_at.and_then(|at| i64::try_from(host.now.saturating_sub(at) / 1_000_000).ok());
+            StepStatus {
+                name: &step.name,
+                place: &step.at,
+                order: step.order.as_deref(),
+                is_aside: step.is_aside,
+                is_waiting: step.is_running(host) && last_noted(step, host).is_some(),
+                is_open: !has_passed && step.applies.holds(&env) != Ok(false),
+                has_passed,
+                passes_after,
+                is_time_up: waited.zip(passes_after).is_some_and(|(waited, limit)| waited >= limit),
+            }
+        });
+        statuses.collect()
+    }
+
+    /// True if a step that runs beside the host's own decision decides on these facts.
+    #[must_use]
+    pub fn is_decided_aside(&self, host: &Snapshot) -> bool {
+        let deciding = self.deciding_step(host);
+        self.site.steps.iter().any(|step| step.is_aside && deciding == Some(&step.name))
+    }
+
     /// Returns the name of the site's step that decides the host now.
     #[must_use]
     pub fn deciding_step(&self, host: &Snapshot) -> Option<&str> {
@@ -39,12 +95,12 @@ impl RuleSet {
             let grace = if step.passes_at_limit { TIME_TO_PASS } else { 0 };
             Some(last_noted(step, host)? + step.limit? + grace)
         };
-        self.site.steps.iter().filter(|step| step.is_running(host)).filter_map(end).min()
+        self.site.steps.iter().filter(|step| !step.is_aside && step.is_running(host)).filter_map(end).min()
     }
 
     /// Returns the seconds of the host's present state that its steps have taken. The state's limit begins after them.
     pub(super) fn time_in_steps(&self, host: &Snapshot) -> i64 {
-        let over = self.site.steps.iter().filter(|step| !step.is_running(host));
+        let over = self.site.steps.iter().filter(|step| !step.is_aside && !step.is_running(host));
         over.filter_map(|step| last_noted(step, host)).max().unwrap_or(0)
     }
 }

@@ -7,7 +7,7 @@ use std::{
 
 use crate::ir::{
     decision::{Action, OnFailure},
-    diagnostic::Place,
+    diagnostic::{Diagnostic, Place},
     expr::Expr,
     guard::{Guard, Polarity, Selection, TimeLimit},
     health::Reports,
@@ -386,6 +386,27 @@ impl Pack {
     #[must_use]
     pub fn has_site_steps(&self) -> bool {
         !self.site.steps.is_empty()
+    }
+
+    /// Returns the name of each of the site's steps, with that of its place.
+    pub fn site_steps(&self) -> impl Iterator<Item = (&str, &str)> {
+        self.site.steps.iter().map(|step| (&*step.name, &*step.at))
+    }
+
+    /// Returns the counters of the steps that run beside a host's own decision, as those at `when_stuck` do.
+    pub fn counters_of_steps_aside(&self) -> impl Iterator<Item = &str> {
+        self.site.steps.iter().filter(|step| step.is_aside).map(|step| &*step.record)
+    }
+
+    /// Returns the counters that forget, each with the seconds for which it keeps a count.
+    pub fn counter_spans(&self) -> impl Iterator<Item = (&str, i64)> {
+        self.site.counter_spans.iter().map(|(name, seconds)| (&**name, *seconds))
+    }
+
+    /// Returns warnings about the site's steps that may not do what they seem to say.
+    #[must_use]
+    pub fn doubtful_steps(&self) -> &[Diagnostic] {
+        &self.site.remarks
     }
 
     /// How many states, arms and gates there are.

@@ -10,6 +10,8 @@ pub(crate) struct AnyRule {
     pub(crate) within: Vec<Arc<str>>,
     pub(crate) except: Vec<Arc<str>>,
     pub(crate) arms: Vec<usize>,
+    /// It marks a place for steps, so it has no arms as long as the site has none there.
+    pub(crate) marks_place: bool,
 }
 
 impl AnyRule {

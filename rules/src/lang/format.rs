@@ -5,7 +5,7 @@
 //! that opened them, and a line that begins with an operator four deeper than the line it continues.
 
 /// Verbs that modify the one before them.
-const MODIFIERS: [&str; 20] = [
+const MODIFIERS: [&str; 22] = [
     "when",
     "unless",
     "does",
@@ -24,6 +24,8 @@ const MODIFIERS: [&str; 20] = [
     "may_retire",
     "or_fail",
     "offers",
+    "on_refusal",
+    "only_requests",
     "unclassified_when",
     "or_alert",
 ];

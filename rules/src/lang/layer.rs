@@ -38,11 +38,12 @@ pub(super) fn lay_over(shipped: &mut Declarations, site: Declarations, diagnosti
     for (number, counter) in site.counters.into_iter().enumerate() {
         if !site.lasting_counters.contains(&number) || !counter.value.is_empty() {
             let message = "a site's counter names no states";
-            diagnostics.error("site-file", &counter.place, message, "write `counter(\"…\").kept_for_good()`");
+            diagnostics.error("site-file", &counter.place, message, "add `.kept_for_good()` or `.kept_for(days(30))`");
         }
         shipped.lasting_counters.insert(shipped.counters.len());
         shipped.counters.push(counter);
     }
+    shipped.counter_spans.extend(site.counter_spans);
     shipped.order_limits.extend(site.order_limits);
     // A later release can declare a name that a site has chosen before.
     add_new(&mut shipped.probes, site.probes);
@@ -105,6 +106,7 @@ fn refuse_whole_pack_verbs(site: &Declarations, diagnostics: &mut Diagnostics) {
         ("based_on", places(&site.based_on)),
         ("enforces_reservations", site.enforces_reservations.iter().collect()),
         ("place", places(&site.places)),
+        ("lacks", places(&site.lacks)),
         ("callable", places(&site.callable)),
         ("replaceable", places(&site.replaceable)),
         ("infiniband_member", site.infiniband_members.iter().map(|guard| &guard.place).collect()),

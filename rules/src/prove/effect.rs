@@ -11,7 +11,7 @@ use crate::{
         pack::Pack,
         purpose::Purpose,
         signature::Impact,
-        site::{ONCE, STEP_RECORDS},
+        site::step_of_record,
         snapshot::{Instance, Snapshot},
         view::{BootTarget, ConsoleUse, Prevented, ScoutTask},
     },
@@ -64,8 +64,8 @@ impl Effect {
     /// After "can".
     pub(super) fn describe(&self) -> String {
         match self {
-            Self::Does(action) => match action.strip_prefix(STEP_RECORDS) {
-                Some(step) => format!("run the step `{}`", step.trim_end_matches(ONCE)),
+            Self::Does(action) => match step_of_record(action) {
+                Some(step) => format!("run the step `{step}`"),
                 None => format!("do {action}"),
             },
             Self::HoldsUp => "hold up a tenant's release or restart".to_owned(),

@@ -10,7 +10,7 @@ use super::{
     encode::Subject,
     logic::{Bit, Logic, NO, YES},
     solver::Solver,
-    tenancy::Signs,
+    tenancy::{Signs, shows_work},
     term::{Term, Unknown, What},
 };
 use crate::{
@@ -470,10 +470,11 @@ fn successors(pack: &Pack, state: usize, memory: &Memory, taken: &Taken<'_>) -> 
         let fallen = Memory { notes: keep(&decided.notes, to), ..memory.clone() };
         all.extend(fallen.after_actions(taken, true).into_iter().map(|after| (to, after)));
     }
+    let has_counted = pack.counters.iter().any(|counter| shows_work(counter) && arm.counts.contains(&counter.name));
     for (to, after) in &mut all {
         let is_of_host = pack.states.get(*to).is_some_and(|to| !to.of_dpu);
         let begins_anew = *to != state && is_of_host && after.system_may_run;
-        after.is_untouched = arm.counts.is_empty() && (begins_anew || (*to == state && after.is_untouched));
+        after.is_untouched = !has_counted && (begins_anew || (*to == state && after.is_untouched));
         let is_aside = *to == state && after.followed_request.is_some_and(|request| leaves_open(arm, request));
         if after.followed_request.is_some() && !is_aside && !keeps_request(pack, arm, *to) {
             after.followed_request = None;

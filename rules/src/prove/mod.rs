@@ -22,6 +22,8 @@
 //! source, edits   the lines in which two packs differ
 //! violation   the way to a forbidden effect, and the edit on it
 //! vacuity     invariants that can never apply
+//! idle_lines  a site's steps and withholdings that can never act, or never end
+//! lost_alerts the alerts that an edit takes away
 //! change, declared, comparison   what can differ between two packs
 //! blame       the edit that causes each difference
 //! new_harms   the harms that an edit newly allows
@@ -47,10 +49,12 @@ mod effect;
 mod encode;
 mod harms;
 mod health;
+mod idle_lines;
 mod inherited;
 mod invariants;
 mod lists;
 mod logic;
+mod lost_alerts;
 mod members;
 mod memory;
 mod new_harms;
@@ -71,4 +75,5 @@ pub use comparison::{Cause, Comparison, Consequence, Sameness};
 pub use effect::ImpactOf;
 pub use harms::{HarmProof, HarmSite, Safety};
 pub use invariants::{Proof, Verdict};
+pub use lost_alerts::lost_alerts;
 pub use violation::{Violation, WayStep};

@@ -9,7 +9,9 @@ use super::{
 };
 use crate::ir::{
     harm::{condition::Condition, deed::ENDING_SYSTEM},
+    pack::Retained,
     purpose::Purpose,
+    site::STEP_RECORDS,
     snapshot::{Consent, Dpu, Instance},
     view::{BootTarget, TenantState},
 };
@@ -81,13 +83,18 @@ fn looks_ready(behaviour: &Behaviour<'_>) -> Bit {
     ready
 }
 
+/// False for a counter by which no rule can tell what it has done in a state: that of a site's step, or a lasting one.
+pub(super) fn shows_work(counter: &Retained) -> bool {
+    !counter.for_good && !counter.name.starts_with(STEP_RECORDS)
+}
+
 /// Returns the hosts with a count in one of the counters that begin at zero in the state.
 fn has_counted(behaviour: &Behaviour<'_>) -> Bit {
     let logic = behaviour.of_host.logic;
     let mut has_counted = NO;
     for counter in &behaviour.of_host.subject.pack.counters {
         let is_counted_here = behaviour.taken.iter().any(|taken| taken.arm.counts.contains(&counter.name));
-        if is_counted_here && !counter.is_kept_in(&behaviour.state.path) {
+        if is_counted_here && shows_work(counter) && !counter.is_kept_in(&behaviour.state.path) {
             let value = Term::Unknown(Unknown { dpu: None, what: What::Counter(Arc::clone(&counter.name)) });
             has_counted = logic.or(has_counted, logic.atom(Atom::AtLeast(value, 1)));
         }

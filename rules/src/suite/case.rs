@@ -31,10 +31,12 @@ pub(super) struct Case {
     pub(super) now: Option<Micros>,
     /// The place for steps at which the host is.
     pub(super) at: Option<String>,
-    /// The seconds for which the host has waited at its step.
+    /// The seconds for which the host has waited at its step, or since a step with `.every` has run.
     pub(super) waited: u64,
     /// The site's work orders that a service has done.
     pub(super) done: Vec<String>,
+    /// The site's work orders that a service has refused.
+    pub(super) refused: Vec<String>,
     /// How often each step that asks for something has asked.
     pub(super) asked: u32,
     pub(super) facts: BTreeMap<String, serde_yaml::Value>,

@@ -6,7 +6,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Serialize;
 
-use crate::{eval::RuleSet, ir::purpose::Purpose};
+use crate::{
+    eval::RuleSet,
+    ir::{purpose::Purpose, site::SHIPPED_DIR},
+};
 use lines::{Declared, Line, ViewLine};
 
 /// Names that are listed before the rest is only counted.
@@ -74,6 +77,34 @@ pub fn diff(old: &RuleSet, new: &RuleSet) -> Vec<Change> {
         }
     }
     changes
+}
+
+/// Returns what a site's directory has changed, in the terms of its own lines. Returns `None` unless both packs have the
+/// same shipped rules, and one of them extends those.
+#[must_use]
+pub fn site_diff(old: &RuleSet, new: &RuleSet) -> Option<Vec<Change>> {
+    if !(old.is_layered() || new.is_layered()) || shipped_files(old) != shipped_files(new) {
+        return None;
+    }
+    let mut changes = invariant_changes(old, new);
+    let (of_steps, others): (Vec<_>, Vec<_>) = lines::OTHERS
+        .into_iter()
+        .filter(|(noun, _)| lines::OF_SITES.contains(noun))
+        .partition(|(noun, _)| *noun == "step");
+    for (noun, declared) in of_steps.into_iter().chain(lines::SITE_LINES).chain(others) {
+        changes.extend(compare(&declared(old), &declared(new)).into_iter().map(|item| item.into_change(noun)));
+    }
+    let [old_steps, new_steps] = [old, new].map(|pack| Vec::from_iter(pack.site_steps().map(|(name, _)| name)));
+    if is_reordered(&old_steps, &new_steps) {
+        changes.push(changed("steps", "they are in another order".to_owned()));
+    }
+    Some(changes)
+}
+
+/// Returns the names and texts of the files that a site's directory extends, or else of all files.
+fn shipped_files(pack: &RuleSet) -> Vec<(&str, &str)> {
+    let prefix = if pack.is_layered() { SHIPPED_DIR } else { "" };
+    pack.sources().iter().filter_map(|(name, text)| Some((name.strip_prefix(prefix)?, &**text))).collect()
 }
 
 /// Returns the invariants that `new` has added, removed or changed. They are among the changes of [`diff`].

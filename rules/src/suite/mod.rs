@@ -158,8 +158,10 @@ impl RuleSet {
         }
         if steps::names_no_state(suite, case) {
             self.advance(suite, case, &mut snapshot, reached)?;
-        } else if case.waited > 0 || case.asked > 0 || !case.done.is_empty() {
-            return Err("`waited`, `done` and `asked` are for a case with `at`".to_owned());
+        } else if case.waited > 0 || case.asked > 0 || !case.done.is_empty() || !case.refused.is_empty() {
+            return Err("`waited`, `done`, `refused` and `asked` are for a case with `at`".to_owned());
+        } else {
+            self.start_periods(&mut snapshot);
         }
         Ok(snapshot)
     }

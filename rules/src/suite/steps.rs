@@ -65,7 +65,16 @@ impl RuleSet {
         matches!(state, Some(Argument::Text(state)) if self.purposes.includes(Purpose::Free, state))
     }
 
-    /// Takes the host through the arms that only note a step's progress, and through the orders that the case calls done.
+    /// Lets the period of each step with `.every` begin now, so that it decides no case which is about something else.
+    pub(super) fn start_periods(&self, host: &mut Snapshot) {
+        let starting =
+            self.arms.iter().filter(|arm| arm.step.as_ref().is_some_and(|step| step.role == Role::StartsClock));
+        for run in starting.flat_map(|arm| &arm.actions) {
+            host.state.actions.entry(run.name.to_string()).or_insert_with(|| done_at(host.now));
+        }
+    }
+
+    /// Takes the host through the arms that only note a step's progress, and through the orders that the case has answered.
     pub(super) fn advance(
         &self,
         suite: &Suite,
@@ -73,7 +82,9 @@ impl RuleSet {
         host: &mut Snapshot,
         reached: &mut [bool],
     ) -> Result<(), String> {
-        if let Some(order) = case.done.iter().find(|order| !self.actions.contains_key(order.as_str())) {
+        if let Some(order) =
+            case.done.iter().chain(&case.refused).find(|order| !self.actions.contains_key(order.as_str()))
+        {
             let known: Vec<&str> = self.actions().filter(|name| name.starts_with(SITE_ORDERS)).collect();
             return Err(format!("the rules declare no work order `{order}`{}", types::did_you_mean(order, &known)));
         }
@@ -89,8 +100,8 @@ impl RuleSet {
         }
         // Only the first step has waited, so that a later one does not begin past its limit.
         let mut waited = case.waited.saturating_mul(1_000_000);
-        // A step ends, begins, orders and passes.
-        for _ in 0..4 * self.site.steps.len() {
+        // A step ends, starts its clock, begins, orders and passes.
+        for _ in 0..5 * self.site.steps.len() {
             let decided = self.decide(host);
             let Some(arm) = self.deciding_arm(&decided).filter(|arm| is_passed_through(arm, case)) else { break };
             if matches!(&decided.decision, Decision::Wait(wait) if wait.actions.is_empty()) {
@@ -98,23 +109,41 @@ impl RuleSet {
                 break;
             }
             mark(&decided, reached);
-            let at = host.now.saturating_sub(std::mem::take(&mut waited));
+            let ago = match &arm.step {
+                Some(step) if step.role == Role::StartsClock && place != Some(&step.at) => 0,
+                // The time counts for the periods of all steps here, and then for no wait.
+                Some(step) if step.role == Role::StartsClock => {
+                    waited = 0;
+                    case.waited.saturating_mul(1_000_000)
+                }
+                _ => std::mem::take(&mut waited),
+            };
+            let at = host.now.saturating_sub(ago);
             host.state.since = host.state.since.min(at);
+            if arm.step.as_ref().is_some_and(|step| step.role == Role::Orders) {
+                let refused =
+                    case.refused.iter().filter(|order| arm.actions.iter().any(|given| *given.name == ***order));
+                host.host.refused_orders.extend(refused.cloned());
+            }
             host.state.counters = counted(std::mem::take(&mut host.state.counters), arm);
             for action in &arm.actions {
-                let line = ActionRecord { status: ActionStatus::Done, tries: 1, at, error: String::new() };
-                host.state.actions.insert(action.name.to_string(), line);
+                host.state.actions.insert(action.name.to_string(), done_at(at));
             }
         }
         Ok(())
     }
 }
 
+fn done_at(at: u64) -> ActionRecord {
+    ActionRecord { status: ActionStatus::Done, tries: 1, at, error: String::new() }
+}
+
 fn is_passed_through(arm: &Arm, case: &Case) -> bool {
-    let is_done = || arm.actions.iter().all(|order| case.done.iter().any(|done| **done == *order.name));
+    let answered = || case.done.iter().chain(&case.refused);
+    let is_answered = || arm.actions.iter().all(|order| answered().any(|name| **name == *order.name));
     match arm.step.as_ref().map(|step| step.role) {
-        Some(Role::Notes) => true,
-        Some(Role::Orders) => is_done(),
-        Some(Role::Acts) | None => false,
+        Some(Role::StartsClock | Role::Begins | Role::Ends) => true,
+        Some(Role::Orders) => is_answered(),
+        Some(Role::Answers | Role::Holds | Role::Asks) | None => false,
     }
 }

@@ -98,6 +98,36 @@ async fn init_writes_a_site_that_starts() -> Result<()> {
 }
 
 #[test]
+fn a_new_site_extends_the_shipped_rules_unless_a_script_does_not_say_so() -> Result<()> {
+    let folder = tempfile::tempdir()?;
+    let folder = folder.path();
+    assert!(must(folder, "sitectl init silent")?.contains("`--rules site`"));
+    assert!(folder.join("silent/rules/ready.rhai").exists());
+
+    assert!(!must(folder, "sitectl init new --rules site")?.contains("--rules"));
+    assert!(must(folder, "sitectl rules check new/rules")?.contains("extends the shipped rules"));
+    must(folder, "site-controller --config new/site-controller.toml --listen 127.0.0.1:0 --new-site check-config")?;
+    Ok(())
+}
+
+#[test]
+fn a_file_that_looks_like_rules_or_tests_and_is_not_read_is_named() -> Result<()> {
+    let folder = tempfile::tempdir()?;
+    let folder = folder.path();
+    must(folder, "sitectl rules new rules")?;
+    let before = hash(folder)?;
+    let unread = ["keep.RHAI", "keep.rhai.txt", "tests/keep.rhai", "tests/keep.yml", ".hidden.rhai"];
+    for name in unread.into_iter().chain(["._main.rhai", "README.md"]) {
+        fs::write(folder.join("rules").join(name), "\0not rules")?;
+    }
+    let checked = must(folder, "sitectl rules check rules")?;
+    assert!(checked.contains(&before), "{checked}");
+    assert_eq!(checked.matches("this file is not read").count(), unread.len(), "{checked}");
+    assert!(unread.iter().all(|name| checked.contains(name)), "{checked}");
+    Ok(())
+}
+
+#[test]
 fn init_overwrites_nothing() -> Result<()> {
     for name in ["site-controller.toml", "site.yaml", "rules"] {
         let folder = tempfile::tempdir()?;

@@ -19,6 +19,7 @@ pub(super) const IMAGE: &[KnownArgument] = &[needed("image", Text)];
 pub(super) const ORDER: &[KnownArgument] = &[optional("order", Texts)];
 pub(super) const COMPONENT: &[KnownArgument] = &[needed("component", OneOf(&["bmc", "host"]))];
 pub(super) const UPDATE: &[KnownArgument] = &[needed("kind", OneOf(&["host_reprovision", "dpu_reprovision"]))];
+pub(super) const REASON: &[KnownArgument] = &[needed("reason", Text)];
 pub(super) const SOURCE: &[KnownArgument] = &[needed("source", Source)];
 pub(super) const ALERT: &[KnownArgument] = &[
     needed("source", Source),

@@ -62,7 +62,7 @@ impl JournalEntry {
         self.done.iter().any(|id| id == machine)
     }
 
-    pub(super) fn stored(&self) -> Result<serde_json::Value, StoreError> {
+    pub(crate) fn stored(&self) -> Result<serde_json::Value, StoreError> {
         serde_json::to_value(self)
             .map_err(|error| StoreError::Unreadable { column: "arguments", fault: error.to_string() })
     }

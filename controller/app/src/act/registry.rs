@@ -21,7 +21,7 @@ use rules::{
 };
 
 use super::{
-    arguments::{ALERT, COMPONENT, IMAGE, ORDER, REQUEST, SOURCE, UPDATE},
+    arguments::{ALERT, COMPONENT, IMAGE, ORDER, REASON, REQUEST, SOURCE, UPDATE},
     backoff::Backoff,
     journal_entry::{RESTART_DPU, RESTART_HOST},
     remote::{Evidence, PowerWork, Remote, SettingsWork, StorageWork, UefiWork},
@@ -390,6 +390,7 @@ const ACTIONS: &[ActionSpec] = &[
     rows("db.clear_host_reprovision_request", Harmless, Rows::ClearRequest(RequestKind::HostReprovision))
         .stales(&[Firmware::rack_upgrade]),
     rows("db.request_update", Harmless, Rows::RequestUpdate).takes(UPDATE),
+    rows("db.request_power_off", Interrupts, Rows::RequestPowerOff).takes(REASON),
     rows("db.clear_decommission_request", Harmless, Rows::BeginDecommissioning),
     rows("db.clear_request", Harmless, Rows::ClearNamedRequest).takes(REQUEST),
 ];
@@ -408,7 +409,13 @@ fn spec_of_site(name: &str) -> &'static ActionSpec {
     let name = lasting(name);
     let mut specs = SPECS.lock().unwrap_or_else(PoisonError::into_inner);
     specs.entry(name).or_insert_with(|| {
-        let spec = if is_site_order(name) { service(name, Harmless).again_after(10) } else { nothing(name, Harmless) };
+        let spec = if is_site_order(name) {
+            service(name, Harmless).again_after(10)
+        } else if rules::is_step_run(name) {
+            rows(name, Harmless, Rows::NoteStepRun)
+        } else {
+            nothing(name, Harmless)
+        };
         Box::leak(Box::new(spec))
     })
 }

@@ -12,6 +12,7 @@ use super::{
     ActionError, release_guard,
     target::{machines, text, texts},
 };
+use crate::{findings::LAST_RUNS, power::Order};
 
 /// Who decides, in the history of instances.
 pub(crate) const RULES: &str = "the rules";
@@ -43,6 +44,10 @@ pub enum Rows {
     ClearNamedRequest,
     /// The rules request the update of the argument `kind`, unless somebody has. That is no consent of a tenant.
     RequestUpdate,
+    /// The rules request the host's power-off, with the argument `reason`. It lasts like an operator's.
+    RequestPowerOff,
+    /// The time of the run of a step with a period is noted, under the action's name.
+    NoteStepRun,
     /// A fact is true from now on.
     Note(FactId),
     /// A fact is false from now on.
@@ -170,6 +175,13 @@ impl Rows {
                     tx.put_request(&host.id, &Request { kind, at: now, author: RULES.to_owned(), arguments }).await?;
                 }
             }
+            Self::RequestPowerOff => request_power_off(tx, record, text(action, "reason")?, now).await?,
+            Self::NoteStepRun => {
+                let mut runs =
+                    LAST_RUNS.of(&tx.host_record(&host.id).await?).map(|found| found.value).unwrap_or_default();
+                runs.insert(action.name.to_string(), now.micros());
+                tx.put_finding(&host.id, &LAST_RUNS.finding(&runs, now)).await?;
+            }
             Self::Note(fact) | Self::Deny(fact) => {
                 let finding = Finding::new(fact, matches!(self, Self::Note(_)), now);
                 for machine in machines(record, action) {
@@ -197,6 +209,20 @@ impl Rows {
         }
         Ok(())
     }
+}
+
+async fn request_power_off(tx: &mut Tx, record: &HostRecord, reason: &str, now: Timestamp) -> Result<(), ActionError> {
+    let host = &record.host.id;
+    let request = Order::power_off_by_rules(reason, record.time_for_request(now));
+    tx.put_request(host, &request).await?;
+    if let Some(instance) = &record.instance {
+        // An open restart would run after the operator's power-on, and surprise the tenant.
+        tx.remove_request(host, RequestKind::InstanceReboot).await?;
+        tx.note_instance(instance, "stop requested by the site's rules", RULES, now).await?;
+    }
+    tx.set_author(Some(&store::Author::controller(reason)));
+    tx.describe("requested maintenance: power_off");
+    Ok(())
 }
 
 fn named_request(action: &Action) -> Result<RequestKind, ActionError> {

@@ -20,6 +20,19 @@ pub(crate) fn is_named_by_site(name: &str) -> bool {
     is_site_order(name) || name.starts_with(STEP_RECORDS)
 }
 
+/// The name of the journal line with which an operator passes a step ends with this.
+const PASS: &str = ".pass";
+
+/// Returns the name of the journal line with which an operator passes this step.
+pub(crate) fn pass_line(step: &str) -> String {
+    format!("{STEP_RECORDS}{step}{PASS}")
+}
+
+/// Returns the step that a journal line of this name passes, if it does.
+pub(crate) fn passed_step(line: &str) -> Option<&str> {
+    line.strip_prefix(STEP_RECORDS)?.strip_suffix(PASS)
+}
+
 /// Returns the same text, which lives as long as the process.
 pub(crate) fn lasting(name: &str) -> &'static str {
     static NAMES: Mutex<BTreeSet<&'static str>> = Mutex::new(BTreeSet::new());

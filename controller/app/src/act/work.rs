@@ -15,6 +15,7 @@ use super::{
     journal_entry::JournalEntry,
     registry::{is_for_service, spec},
 };
+use crate::findings::{REFUSALS, RefusedOrder};
 
 /// Why an order cannot be taken, or a report is refused. The first words of the text name the kind.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -138,6 +139,14 @@ pub(crate) async fn work_is_done(tx: &mut Tx, order: &WorkOrder, now: Timestamp)
 /// Ends an order that could not be done.
 pub(crate) async fn work_has_failed(tx: &mut Tx, order: &WorkOrder, reason: &str, now: Timestamp) -> Stored<()> {
     end(tx, order, WorkResult::Failed, reason, now).await
+}
+
+/// Ends one of the site's own orders with a final no.
+pub(crate) async fn work_is_refused(tx: &mut Tx, order: &WorkOrder, reason: &str, now: Timestamp) -> Stored<()> {
+    let mut refusals = REFUSALS.read_or_default(&tx.host_record(&order.host).await?)?;
+    refusals.insert(order.line.name.clone(), RefusedOrder { line: order.line.number, reason: reason.to_owned() });
+    tx.put_finding(&order.host, &REFUSALS.finding(&refusals, now)).await?;
+    end(tx, order, WorkResult::Refused, reason, now).await
 }
 
 /// Takes back an action of the host's present state, whether it is open or done, so that rules ask for it again.

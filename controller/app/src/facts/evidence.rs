@@ -1,11 +1,11 @@
 //! Facts about a host's measured boot and its validation, and what is wrong with either, for operators.
 
 use fleet::{
-    HostRecord,
+    EventKind, Found, HostRecord,
     boot::{BootRecord, Distrust, Verdict},
     validation::RUN,
 };
-use rules::{Attestation, Measurement, TpmStatus, Validation};
+use rules::{Attestation, Measurement, Purpose, TpmStatus, Validation};
 use types::measured_boot::{Evidence, Policy, Program, TpmFault};
 
 /// The area `attestation`. Where the controller measures boots, its own facts replace those that a service has `reported`.
@@ -51,17 +51,25 @@ pub(super) fn attestation(record: &HostRecord, site: &rules::Site, reported: Att
     facts
 }
 
-/// Adds the facts of a run that has begun in the host's present state.
+/// Adds the facts of the host's last run. A host that is being validated gets only those of a run in its present state,
+/// so that no rule judges the new run by the former one.
 pub(super) fn add_run(record: &HostRecord, facts: &mut Validation) {
-    // Most hosts have only an old run, whose value need not be parsed.
-    if record.finding(&record.host.id, RUN.id()).is_none_or(|run| run.at.micros() <= record.life.version.micros()) {
+    let awaits_run = facts.completed || Purpose::MachineValidation.is_default_of(record.life.state.as_str());
+    if !awaits_run {
+        let mut events = record.events.get(&record.host.id).into_iter().flatten();
+        facts.failed = events.any(|event| event.kind == EventKind::Validated && event.says_failed());
+    }
+    let Some(Found { value: run, at, .. }) = RUN.of(record) else { return };
+    if at.micros() > record.life.version.micros() {
+        facts.running = run.running;
+        facts.planned_time = run.planned_secs.into();
+    } else if awaits_run {
         return;
     }
-    let Some(run) = RUN.of(record) else { return };
-    let run = run.value;
-    (facts.running, facts.planned_time) = (run.running, run.planned_secs.into());
-    (facts.failed_tests, facts.errors) = (run.failed.into(), run.errors.into());
-    (facts.max_disk_wear, facts.narrow_links) = (run.max_disk_wear, run.narrow_links);
+    facts.failed_tests = run.failed.into();
+    facts.errors = run.errors.into();
+    facts.max_disk_wear = run.max_disk_wear;
+    facts.narrow_links = run.narrow_links;
     facts.corrected_memory_errors = run.corrected_memory_errors;
 }
 

@@ -16,6 +16,7 @@ mod kinds;
 mod machines;
 mod requests;
 mod sensors;
+mod steps;
 mod updates;
 
 use std::{sync::Arc, time::Duration};
@@ -24,7 +25,7 @@ use fleet::{FindingId, HostRecord, infiniband::Standing};
 use types::Timestamp;
 
 use self::findings::Findings;
-use crate::{act, interlocks::tenancy_facts, supernics::Locks};
+use crate::{act, findings::RefusedOrder, interlocks::tenancy_facts, supernics::Locks};
 
 pub use compact::compact;
 pub(crate) use decommission::{pending_macs, unknown_macs};
@@ -49,6 +50,10 @@ pub fn with_bmc_messages(record: &HostRecord, reason: &str, depends_on_bmcs: boo
         .map(|faults| format!("last try: {faults}"))
         .into_iter()
         .chain(act::failed_work(record))
+        .chain(
+            RefusedOrder::of_failure(record)
+                .map(|(order, refused)| format!("`{order}` was refused: {}", refused.reason)),
+        )
         .chain(dpf_errors(record));
     std::iter::once(reason.to_owned()).chain(words).collect::<Vec<_>>().join("; ").into()
 }
@@ -121,5 +126,6 @@ pub fn snapshot(record: &HostRecord, site: &rules::Site, now: Timestamp) -> rule
         site: site.at(now.micros()),
     };
     snapshot.tenancy = tenancy_facts(record, &snapshot);
+    steps::add(record, &mut snapshot);
     snapshot
 }

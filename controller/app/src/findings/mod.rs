@@ -6,6 +6,7 @@ mod decommission;
 mod rollout;
 mod sensors;
 mod servers;
+mod steps;
 
 use attestation::Challenged;
 use fleet::{
@@ -18,6 +19,7 @@ pub(crate) use decommission::{DHCP_REPORTS, DhcpReport, DhcpReports, FACTORY_RES
 pub(crate) use rollout::{DatedMark, Given, Reached};
 pub(crate) use sensors::BootReading;
 pub(crate) use servers::KeyedRequest;
+pub(crate) use steps::{COUNT_TIMES, ERROR_SINCE, INSTANCE_REFUSAL, LAST_RUNS, REFUSALS, RefusedOrder};
 
 /// The challenge that the host's next quote has to answer, whatever comes of that.
 pub(crate) const CHALLENGED: TypedFinding<Challenged> =

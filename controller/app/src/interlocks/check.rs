@@ -11,7 +11,7 @@
 //!
 //! 1. A harmless change of records, and a deletion that an operator has forced, are always permitted.
 //! 2. `database`: a finding cannot be read, or the host may have an unknown tenant. This comes first, because all
-//!    later steps trust the database.
+//!    later steps trust the database. Then `step`: the intent destroys what a site's step was keeping.
 //! 3. `tenant`: the intent is a [`Harm`] to a tenant, to the admin network or to somebody's request.
 //! 4. `wipe`: the intent gives a tenant a host whose disks are not wiped, or takes such a host out of the site.
 //! 5. `budget`: the intent interrupts a tenant unasked, and such interruptions have been stopped.
@@ -157,6 +157,11 @@ pub(crate) fn check(
             return held(Cause::LostHandOver);
         }
         Custody::Known(_) => {}
+    }
+    if intent.deed == Deed::Destroys
+        && let Some(hold) = Hold::of_lost_step(record, circumstances.rules, circumstances.snapshot)
+    {
+        return Err(Refusal::Held(hold));
     }
     let has_pass = OperatorPass::covers(record, intent, circumstances.now);
     if !has_pass && let Some(harm) = harm {

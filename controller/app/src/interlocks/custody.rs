@@ -154,6 +154,9 @@ pub(crate) fn tenancy_facts(record: &HostRecord, snapshot: &Snapshot) -> rules::
     if snapshot.host.cleaning_due {
         facts.former_tenant = fleet::FORMER_TENANT.of(record).and_then(|found| found.value).unwrap_or_default();
     }
+    // Releases before 0.7.0 have stored only the former tenant.
+    let last_tenant = fleet::LAST_TENANT.of(record).and_then(|found| found.value);
+    facts.last_tenant = last_tenant.unwrap_or_else(|| facts.former_tenant.clone());
     match Possession::of(record) {
         Possession::Site => {}
         Possession::FormerTenant { system_may_run } => {

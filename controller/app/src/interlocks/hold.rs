@@ -15,9 +15,12 @@ use std::fmt;
 
 use fleet::{HostRecord, Outcome};
 use proto::site;
-use rules::Harm;
+use rules::{Harm, RuleSet, Snapshot};
 
-use super::{custody::Possession, tenancy::Tenancy, unknown_tenant::Doubt, unreadable::Unreadable};
+use super::{
+    custody::Possession, kept_disks::KeptDisks, retirement::Retirement, tenancy::Tenancy, unknown_tenant::Doubt,
+    unreadable::Unreadable,
+};
 
 /// One of the questions that are asked before a machine is changed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -33,14 +36,16 @@ pub enum Interlock {
     Budget,
     /// Is every disk wiped since the last tenant?
     Wipe,
-    /// How many hosts have the rules decommissioned, deleted or reset lately without a request?
+    /// How many hosts have the rules decommissioned, deleted, reset or turned off lately without a request?
     Fleet,
+    /// Has a step kept the host's disks that the rules no longer have?
+    Step,
 }
 
 impl Interlock {
     /// Returns every interlock.
     pub fn all() -> impl Iterator<Item = Self> {
-        [Self::Tenant, Self::Database, Self::Machine, Self::Budget, Self::Wipe, Self::Fleet].into_iter()
+        [Self::Tenant, Self::Database, Self::Machine, Self::Budget, Self::Wipe, Self::Fleet, Self::Step].into_iter()
     }
 
     /// Returns the name that commands and metrics use.
@@ -53,6 +58,7 @@ impl Interlock {
             Self::Budget => "budget",
             Self::Wipe => "wipe",
             Self::Fleet => "fleet",
+            Self::Step => "step",
         }
     }
 
@@ -80,6 +86,8 @@ pub(crate) enum Cause {
     BudgetUsedUp,
     /// The rules have used up their retirements.
     TooManyRetired,
+    /// This step has kept the host's disks, and does so no more under the present rules.
+    StepLost(String),
 }
 
 /// An action that is held back.
@@ -90,6 +98,12 @@ pub(crate) struct Hold {
 }
 
 impl Hold {
+    /// Returns the hold on a host whose disks were kept by a step that these rules have lost.
+    pub(crate) fn of_lost_step(record: &HostRecord, rules: &RuleSet, snapshot: &Snapshot) -> Option<Self> {
+        let step = KeptDisks::lost_steps(record, rules, snapshot).into_iter().next()?;
+        Some(Self { action: "the wipe", cause: Cause::StepLost(step) })
+    }
+
     /// An unreadable finding holds back all decisions, so this stands in the place of an action.
     pub(crate) const DECISIONS: &'static str = proto::ALL_DECISIONS;
 
@@ -109,6 +123,7 @@ impl Hold {
             Cause::Doubt(_) | Cause::LostHandOver | Cause::Unreadable { .. } => Interlock::Database,
             Cause::OtherMachine(_) => Interlock::Machine,
             Cause::TooManyRetired => Interlock::Fleet,
+            Cause::StepLost(_) => Interlock::Step,
             Cause::BudgetUsedUp => Interlock::Budget,
         }
     }
@@ -179,6 +194,14 @@ impl Hold {
             ),
             Cause::Unreadable { description, .. } => description.clone(),
             Cause::OtherMachine(doubt) => format!("{doubt}. Correct the BMC's address; {pass} says that it is right"),
+            Cause::StepLost(step) => format!(
+                "the step `{step}` was keeping its disks, and new rules have ended it for this host. Bring the step \
+                 back, or run `sitectl host pass-step {host} {step} --erase`"
+            ),
+            Cause::TooManyRetired if self.action == Retirement::POWER_OFF => format!(
+                "nothing leaks on the host or in its rack, and the rules have used up their budget. Correct them. Then \
+                 `sitectl interlock resume` gives them a new budget; {pass} lets this host through"
+            ),
             Cause::TooManyRetired => format!(
                 "that cannot be undone, nobody has asked for it, and the rules have used up their budget. Correct them. \
                  Then `sitectl interlock resume` gives them a new budget; {pass} lets this host through"

@@ -19,6 +19,7 @@
 //! check            the interlocks, in the order in which they are asked
 //! pass             an action that an operator has let through once
 //! retirement       what cannot be undone on a host, and so needs a request or a budget
+//! kept_disks       the steps that keep a host's disks, also once the rules have lost them
 //! intent           what the rules want to do, by its effect on a tenant
 //! custody          whose a host is: the one reader of the findings that the next four modules store
 //! tenancy          that a tenant uses the host, and what has been agreed to
@@ -35,6 +36,7 @@ mod custody;
 mod declared;
 mod hold;
 mod intent;
+mod kept_disks;
 pub(crate) mod lost_hand_over;
 mod other_instance;
 mod pass;
@@ -50,6 +52,7 @@ pub(crate) use declared::{DECLARED_FINDINGS, declared_findings};
 pub(crate) use hold::{Cause, Hold};
 pub use hold::{Held, Interlock};
 pub(crate) use intent::Intent;
+pub(crate) use kept_disks::KeptDisks;
 pub(crate) use other_instance::{OTHER_INSTANCE, runs_other_instance};
 pub(crate) use pass::OperatorPass;
 pub(crate) use retirement::Retirement;

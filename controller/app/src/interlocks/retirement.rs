@@ -4,7 +4,7 @@
 //! site's budget. A host counts once, however many steps its retirement has.
 //!
 //! **The failure that this prevents.** A rule that matches no host today can match every free host tomorrow, and
-//! decommission them all.
+//! decommission them all, or turn them all off.
 
 use std::time::Duration;
 
@@ -42,6 +42,15 @@ impl Retirement {
         Times::None,
         End::Machine,
     );
+
+    /// The name of the step by which the rules turn a host off for good.
+    pub(crate) const POWER_OFF: &'static str = "power-off";
+
+    /// True if the decision turns the host off until an operator turns it on.
+    pub(crate) fn turns_off(decision: &Decision) -> bool {
+        let rows = |action: &Action| act::spec(&action.name)?.rows();
+        actions(decision).into_iter().any(|action| rows(action) == Some(Rows::RequestPowerOff))
+    }
 
     /// Returns the stored form.
     pub(crate) fn finding(&self, now: Timestamp) -> Finding {

@@ -4,6 +4,7 @@ use std::{ops::RangeInclusive, time::Duration};
 
 use fleet::{HostRecord, Request, RequestKind};
 use rules::{MaintenanceOperation, Purpose, RuleSet};
+use types::Timestamp;
 
 use super::{
     reading::is_off,
@@ -38,6 +39,14 @@ impl<'a> Order<'a> {
     pub(crate) const OPERATORS_REASON: &'static str = "operators_reason";
     /// With this argument, the order is carried out even where it can damage the host.
     pub(crate) const RISK_DAMAGE: &'static str = "risk_damage";
+
+    /// Returns the request with which the rules turn a host off as an operator would.
+    pub(crate) fn power_off_by_rules(reason: &str, at: Timestamp) -> Request {
+        let arguments =
+            [("operation", "power_off"), ("approved", "true"), ("immediate", "true"), (Self::OPERATORS_REASON, reason)];
+        let arguments = arguments.map(|(name, value)| (name.to_owned(), value.to_owned())).into();
+        Request { kind: RequestKind::Maintenance, at, author: Wish::RULES.to_owned(), arguments }
+    }
 
     /// Returns the host's open order. One that is not approved for the present instance waits for its release.
     pub(crate) fn of(record: &'a HostRecord) -> Option<Self> {
@@ -129,7 +138,7 @@ impl<'a> Order<'a> {
 }
 
 /// True if firmware of the host, or the system of one of its DPUs, may be being written. DPUs lose power with their host.
-fn is_flashing(record: &HostRecord, rules: &RuleSet) -> bool {
+pub(crate) fn is_flashing(record: &HostRecord, rules: &RuleSet) -> bool {
     let of_dpus = record.life.dpus.values().map(|dpu| &dpu.state);
     of_dpus.chain([&record.life.state]).any(|state| rules.is_for(Purpose::Flashing, state))
 }

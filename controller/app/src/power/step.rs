@@ -18,12 +18,14 @@ use super::{
 pub(crate) const SHUT_DOWN: &str = "redfish.shut_down";
 const POWER_OFF: &str = "redfish.power_off";
 
-/// What the rules' view of a host adds to its record. Both answers are costly, so they are asked for only if they matter.
+/// What the rules' view of a host adds to its record. The answers are costly, so they are asked for only if they matter.
 pub(crate) trait RulesView {
     /// True if the rules take the host to their state for power operations, or have it there.
     fn takes_order(&self) -> bool;
     /// Returns the probe of an alert that endangers machines or people.
     fn danger(&self) -> Option<String>;
+    /// True if a site's step asks for the host's power-off.
+    fn asks_for_power_off(&self) -> bool;
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -65,7 +67,9 @@ impl PowerStep {
             return Some(Self::Rest { reason: why_kept_off(record) });
         }
         if Owner::Tenant.wants_off(record) {
-            return is_stopped_for_good(record, rules).then(|| Self::Rest { reason: why_stopped(record) });
+            // The step's power-off keeps the tenant from starting the host again.
+            let rests = is_stopped_for_good(record, rules) && !view.asks_for_power_off();
+            return rests.then(|| Self::Rest { reason: why_stopped(record) });
         }
         // A site's rule that turns off a leaking host speaks for its operators.
         if is_at_rest(record, rules)
@@ -73,7 +77,7 @@ impl PowerStep {
             && is_off(record)
             && let Some(probe) = view.danger()
         {
-            let wish = Wish { author: "the rules".to_owned(), reason: format!("alert {probe}"), ..Wish::default() };
+            let wish = Wish { author: Wish::RULES.to_owned(), reason: format!("alert {probe}"), ..Wish::default() };
             return Some(Self::Remember(Owner::Operator, wish));
         }
         None
@@ -159,6 +163,7 @@ fn finish(order: Order<'_>, doing: &str) -> PowerStep {
 
 fn as_asked(order: Order<'_>, doing: &str) -> String {
     match order.owner {
+        Owner::Operator if order.request.author == Wish::RULES => format!("{doing}, as the rules asked"),
         Owner::Operator => format!("{doing}, as an operator asked"),
         Owner::Tenant => format!("{doing}, as its tenant asked"),
     }
@@ -198,13 +203,15 @@ fn why_stopped(record: &HostRecord) -> String {
 pub(crate) fn why_kept_off(record: &HostRecord) -> String {
     let Wish { author, reason, .. } = OFF_BY_OPERATOR.of(record).map(|stored| stored.value).unwrap_or_default();
     let but = if has_come_on(record) { ", but it is on" } else { "" };
+    let (who, author) =
+        if author == Wish::RULES { ("The rules have", String::new()) } else { ("An operator has", author) };
     let known: String =
         [author, reason].iter().filter(|text| !text.is_empty()).map(|text| format!(": {text}")).collect();
     let force = if record.instance.is_some() { " --force" } else { "" };
     let host = &record.host.name;
     let is_released = record.instance.as_ref().is_some_and(|instance| instance.deletion_requested_at.is_some());
     let work = if is_released { "the release of its deleted instance waits" } else { "all work on it rests" };
-    format!("An operator has turned the host off{but}{known}; {work} until `sitectl host power {host} on{force}`")
+    format!("{who} turned the host off{but}{known}; {work} until `sitectl host power {host} on{force}`")
 }
 
 /// True if an operator has turned the host off, or has asked for that. Nobody else may then start it.

@@ -20,6 +20,9 @@ pub(crate) struct Wish {
 }
 
 impl Wish {
+    /// This is the author of a wish that a site's rule has made.
+    pub(crate) const RULES: &'static str = "the rules";
+
     /// Returns what is wanted after a further power-off. Work on a rack does not take the place of a host's own reason.
     pub(super) fn after(self, earlier: Self) -> Self {
         if self.is_in_bulk && !earlier.is_in_bulk {

@@ -197,6 +197,25 @@ impl Evaluation<'_> {
         Ok(Evaluated::Stays(if actions.is_empty() && !has_offered { recheck } else { Some(acted) }))
     }
 
+    /// Carries out a wait beside the host's own decision, whose outcome stays. Returns when to decide again.
+    pub(super) async fn wait_aside(&self, wait: &Wait) -> Result<Option<Duration>, StoreError> {
+        let recheck = seconds(wait.recheck_after);
+        match self.run_all(Step::host(None), &wait.actions, &[]).await {
+            RunResult::Done => {}
+            RunResult::HostAwaits(awaited) if awaited.began() => {}
+            RunResult::Failed(failure) => return Ok(self.retry_delay(&failure)),
+            RunResult::HostAwaits(_) | RunResult::DpusAwait { .. } | RunResult::FallsBack { .. } => return Ok(recheck),
+        }
+        if let Err(failure) =
+            commit::change_rows(&self.context.store, self.record, &all_actions(&wait.actions, &[])).await
+        {
+            return Ok(self.retry_delay(&failure));
+        }
+        let counted = wait.counters.clone().map(|counters| LifecycleState { counters, ..self.record.life.clone() });
+        self.store(counted).await?;
+        Ok(if wait.actions.is_empty() { recheck } else { Some(AFTER_ACTION) })
+    }
+
     async fn delete(&self, delete: &Delete) -> Result<Evaluated, StoreError> {
         for action in &delete.actions {
             if let Err(failure) = self.run(action, &Step::host(None)).await {

@@ -14,6 +14,7 @@
 //! interlocking, retirement    ask the interlocks, and count against their budgets
 //! update_slots, turns         limit how many hosts are updated or in periodic work
 //! evaluation, action, commit  carry out a decision
+//! step_memory, stuck          what a site's steps remember, and those that run beside a stuck host's decision
 //! circles                     notices a host that goes round the same states
 //! last_decisions, settled     spare hosts that wait for the same thing another decision
 //! schedule                    which host is next: queue, timers, sweep. No I/O and no clock
@@ -42,6 +43,8 @@ mod schedule;
 mod settings;
 mod settled;
 mod start_grace;
+mod step_memory;
+mod stuck;
 mod turns;
 mod update_slots;
 mod upkeep;

@@ -11,7 +11,7 @@ use super::{
     context::Context, evaluation::Evaluation, interlocking, observe::Questions, permits::Permit, schedule::Evaluated,
 };
 use crate::{
-    interlocks::{Circumstances, Refusal, hand_over_hold},
+    interlocks::{Circumstances, Refusal, Retirement, hand_over_hold},
     power::{self, Order, Owner, PowerStep, RulesView, Wish},
     status::gravity::{Gravity, RankedAlerts},
 };
@@ -43,6 +43,10 @@ impl RulesView for View<'_> {
     fn danger(&self) -> Option<String> {
         let alerts = RankedAlerts::of(self.record, self.rules, &self.context.snapshot(self.record));
         alerts.at_least(Gravity::Danger).next().map(|seen| seen.alert.id.clone())
+    }
+
+    fn asks_for_power_off(&self) -> bool {
+        self.rules.has_site_steps() && Retirement::turns_off(&self.rules.decision(&self.context.snapshot(self.record)))
     }
 }
 

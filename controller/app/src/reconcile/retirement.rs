@@ -4,13 +4,16 @@
 //! workers cannot both get the last place in the budget, and a host is not counted again after a restart.
 
 use fleet::{FindingId, HostRecord};
-use rules::{Decision, Purpose, RuleSet};
+use rules::{Decision, Purpose, RuleSet, Sensors};
 use store::{Author, StoreError};
 use tracing::{error, warn};
 use types::Timestamp;
 
 use super::{commit, context::Context};
-use crate::interlocks::{Cause, Hold, Retirement};
+use crate::{
+    interlocks::{Cause, Hold, Retirement},
+    status::gravity::Gravity,
+};
 
 /// So many moves of a free host are followed. The interlock is asked again before each one that is made.
 const MAX_MOVES: usize = 8;
@@ -47,6 +50,9 @@ pub(super) fn step_ahead(
     decision: &Decision,
 ) -> Option<&'static str> {
     let step = Retirement::step_in(decision, record, rules);
+    if step.is_none() && Retirement::turns_off(decision) && !is_near_leak(context, record, rules) {
+        return Some(Retirement::POWER_OFF);
+    }
     if step.is_some() || record.instance.is_some() || !rules.is_for(Purpose::Free, &record.life.state) {
         return step;
     }
@@ -64,6 +70,18 @@ pub(super) fn step_ahead(
         }
     }
     None
+}
+
+/// True if a BMC or a monitor reports a danger on the host or in its rack. Such a host is turned off beyond the budget. An
+/// alert that the rules raise does not count, because a wrong condition could raise it on every host.
+fn is_near_leak(context: &Context, record: &HostRecord, rules: &RuleSet) -> bool {
+    let sensors = context.snapshot(record).sensors;
+    let is_ignored = |part: &String| sensors.reasons.get(part).is_some_and(|reason| reason == Sensors::IGNORED);
+    let reports = record.health.values().flatten().chain(&record.rack_health);
+    let mut alerts = reports.flat_map(|applied| &applied.report.alerts);
+    sensors.leaking_in_rack > 0
+        || !sensors.leaks.iter().all(is_ignored)
+        || alerts.any(|alert| Gravity::of(&alert.id, &alert.classifications, rules) == Gravity::Danger)
 }
 
 /// Counts the host, and returns true. If the budget is used up, this stops all unrequested retirements instead.

@@ -23,11 +23,12 @@ use types::Timestamp;
 
 use super::{
     context::Context,
-    update_slots::{LIMIT, MAX_WOKEN, UpdateSlots},
+    update_slots::{LIMIT, MAX_WOKEN, RACK_LIMIT, UpdateSlots, is_rack_full},
 };
 use crate::{
     periodic_work::{PERCENT_FREE, PeriodicWork},
     rule_packs::RuleQueries,
+    status::headline::planned_work,
 };
 
 /// Work that has waited for so many days needs an operator. A weekly window has opened by then.
@@ -94,10 +95,17 @@ impl Turns {
         if !work.is_in_window(rules, snapshot) {
             return put_off(context, record, work, "the window for updates is closed").await;
         }
+        // Somebody may be working on a cordoned host.
+        if work.is_declared && planned_work(record, rules).is_some() {
+            return put_off(context, record, work, "the host is cordoned").await;
+        }
         let mut granting = slots.granting.lock().await;
+        let site = context.store.cached().await?;
         let obstacle = if !slots.has_spare_slot(&context.store, &context.rules).await? {
             format!("the limit `{LIMIT}` is reached")
-        } else if !granting.free_share.can_spare(&*context.store.cached().await?, queries, record) {
+        } else if record.host.rack.as_ref().is_some_and(|rack| is_rack_full(&site, &context.rules, rack)) {
+            format!("the limit `{RACK_LIMIT}` is reached")
+        } else if !granting.free_share.can_spare(&site, queries, record) {
             format!("`{PERCENT_FREE}` keeps the host on offer")
         } else {
             self.waiting().remove(host);

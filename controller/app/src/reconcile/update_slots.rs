@@ -1,7 +1,8 @@
-//! Admits requested updates under the site's limit for concurrent ones. Periodic work takes the same slots.
+//! Admits requested updates under the limits for concurrent ones, of the site and of each rack.
+//! Periodic work takes the same slots.
 
 use std::{
-    collections::BTreeSet,
+    collections::{BTreeMap, BTreeSet},
     sync::{Mutex, MutexGuard, PoisonError},
 };
 
@@ -9,7 +10,6 @@ use fleet::{HostRecord, Request, SiteCache, UpdateSlot};
 use proto::MachineId;
 use rules::RuleSet;
 use store::{DirtyHosts, Store, StoreError};
-use types::Timestamp;
 
 use super::free_share::FreeShare;
 use crate::{
@@ -19,6 +19,8 @@ use crate::{
 
 /// The rules' limit, and the fact by which a state waits for it.
 pub(super) const LIMIT: &str = "max_concurrent_updates";
+/// The rules' limit for the hosts of one rack.
+pub(super) const RACK_LIMIT: &str = "max_concurrent_updates_per_rack";
 const FACT: &str = "requests.update_queued";
 
 /// Most hosts that one evaluation wakes. Each of theirs wakes the next, so a raised limit costs no more for each.
@@ -30,6 +32,8 @@ pub(super) struct UpdateSlots {
     pub(super) granting: tokio::sync::Mutex<Granting>,
     /// The hosts that were queued when last evaluated. Every host is evaluated after a start.
     queue: Mutex<BTreeSet<MachineId>>,
+    /// The hosts that wait for their rack, by its name. They are not in `queue`, where they would keep other racks waiting.
+    rack_queues: Mutex<BTreeMap<String, BTreeSet<MachineId>>>,
 }
 
 /// What only the one who grants or ends a slot may use.
@@ -57,33 +61,48 @@ impl UpdateSlots {
             let has_begun = rules.purposes().is_update(record.life.state.as_str());
             return if has_begun { Ok(false) } else { note_slot(store, record, UpdateSlot::Queued).await };
         }
-        if !lacks_slot(record, active)
-            || !rules.state_reads(&record.life.state, FACT)
-            || waits_at_step(record, rules, queries)
+        // A site's step can hold the host for days, during which its slot would keep other updates waiting.
+        if !lacks_slot(record, active) || !rules.state_reads(&record.life.state, FACT) || queries.waits_at_step(record)
         {
             self.forget(host);
             return Ok(false);
         }
         let mut granting = self.granting.lock().await;
+        self.forget(host);
+        if let Some(rack) = &record.host.rack
+            && is_rack_full(&*store.cached().await?, active, rack)
+        {
+            self.rack_queues().entry(rack.clone()).or_default().insert(host.clone());
+            drop(granting);
+            return note_slot(store, record, UpdateSlot::Queued).await;
+        }
         let slot = if free_slots(store, active).await? > 0 { UpdateSlot::Granted } else { UpdateSlot::Queued };
         if slot == UpdateSlot::Granted
             && is_overtaken(&mut granting.free_share, &*store.cached().await?, queries, record)
         {
-            self.forget(host);
             granting.overtaken.insert(host.clone());
             return Ok(false);
         }
         // Hosts that are only queued share their commits, and hold up no other evaluation.
         let _granting = (slot == UpdateSlot::Granted).then_some(granting);
-        match slot {
-            UpdateSlot::Granted => self.forget(host),
-            UpdateSlot::Queued => drop(self.queue().insert(host.clone())),
+        if slot == UpdateSlot::Queued {
+            self.queue().insert(host.clone());
         }
         note_slot(store, record, slot).await
     }
 
     /// Has queued hosts evaluated while there are free slots. Whatever frees one is followed by an evaluation.
     pub(super) async fn wake(&self, store: &Store, dirty: &DirtyHosts, active: &ActiveRules) -> Result<(), StoreError> {
+        if !self.rack_queues().is_empty() {
+            let site = store.cached().await?;
+            let racks = self.rack_queues();
+            let with_room = racks.iter().filter(|(rack, _)| !is_rack_full(&site, active, rack));
+            let next = Vec::from_iter(with_room.filter_map(|(_, hosts)| hosts.first().cloned()));
+            drop(racks);
+            if !next.is_empty() {
+                dirty.mark_many(next);
+            }
+        }
         if self.queue().is_empty() {
             return Ok(());
         }
@@ -103,6 +122,14 @@ impl UpdateSlots {
 
     pub(super) fn forget(&self, host: &MachineId) {
         self.queue().remove(host);
+        self.rack_queues().retain(|_, hosts| {
+            hosts.remove(host);
+            !hosts.is_empty()
+        });
+    }
+
+    fn rack_queues(&self) -> MutexGuard<'_, BTreeMap<String, BTreeSet<MachineId>>> {
+        self.rack_queues.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn queue(&self) -> MutexGuard<'_, BTreeSet<MachineId>> {
@@ -131,11 +158,6 @@ pub(super) fn lacks_slot(record: &HostRecord, active: &ActiveRules) -> bool {
     record.due_updates().next().is_some() && !record.holds_update_slot_with(active.of(record).purposes())
 }
 
-/// True if a site's step holds the host. It can do so for days, during which a slot would keep other updates waiting.
-fn waits_at_step(record: &HostRecord, rules: &RuleSet, queries: &RuleQueries) -> bool {
-    rules.has_site_steps() && rules.deciding_step(&queries.snapshot(record, Timestamp::now())).is_some()
-}
-
 /// True if periodic work has used up the free share since this host was offered its automatic update.
 fn is_overtaken(share: &mut FreeShare, site: &SiteCache, queries: &RuleQueries, record: &HostRecord) -> bool {
     let is_rival =
@@ -145,11 +167,24 @@ fn is_overtaken(share: &mut FreeShare, site: &SiteCache, queries: &RuleQueries, 
         && !share.can_spare(site, queries, record)
 }
 
-/// The limit is that of the active rules, also for the hosts of a canary. Rules without one have no limit.
 async fn free_slots(store: &Store, active: &ActiveRules) -> Result<u64, StoreError> {
-    let rules = active.current();
-    let limit = rules.limits().find(|(name, _)| *name == LIMIT);
-    let limit = limit.map_or(u64::MAX, |(_, limit)| u64::try_from(limit).unwrap_or_default());
     let cache = store.cached().await?;
-    Ok(limit.saturating_sub(active.hosts_updating(&cache)))
+    Ok(limit(active, LIMIT).saturating_sub(active.hosts_updating(&cache)))
+}
+
+/// True if as many hosts of the rack have a slot as its limit allows. A limit above the site's has no effect of its own.
+pub(super) fn is_rack_full(site: &SiteCache, active: &ActiveRules, rack: &str) -> bool {
+    let most = limit(active, RACK_LIMIT);
+    if most >= limit(active, LIMIT) {
+        return false;
+    }
+    let with_slots = site.hosts_with_update_slots();
+    with_slots.iter().filter(|other| other.host.rack.as_deref() == Some(rack)).count() as u64 >= most
+}
+
+/// A limit is that of the active rules, also for the hosts of a canary. Rules without it have none.
+fn limit(active: &ActiveRules, wanted: &str) -> u64 {
+    let rules = active.current();
+    let limit = rules.limits().find(|(name, _)| *name == wanted);
+    limit.map_or(u64::MAX, |(_, limit)| u64::try_from(limit).unwrap_or_default())
 }

@@ -2,7 +2,7 @@
 
 use std::{sync::Arc, time::Duration};
 
-use fleet::HostRecord;
+use fleet::{HostRecord, RequestKind};
 use proto::MachineId;
 use rules::{Decision, Deed, Explanation, RuleSet, Snapshot};
 use store::StoreError;
@@ -25,6 +25,7 @@ use super::{
     schedule::{Evaluated, Outcome},
     settled,
     start_grace::StartGrace,
+    step_memory, stuck,
     turns::{Applicant, Turn, Turns},
     update_slots::UpdateSlots,
     upkeep,
@@ -103,7 +104,9 @@ impl Worker {
         let store = &self.context.store;
         let has_noted = Box::pin(interlocking::update_findings(&self.context, &record, &rules)).await?;
         let has_returned = Box::pin(retirement::end_if_back(&self.context, &record, &rules)).await?;
-        if self.update_slots.admit(store, &record, &rules, &self.queries).await? || has_noted || has_returned {
+        let has_remembered = Box::pin(step_memory::update(&self.context, &record, &rules, &self.queries)).await?;
+        let has_slot_changed = self.update_slots.admit(store, &record, &rules, &self.queries).await?;
+        if has_slot_changed || has_noted || has_returned || has_remembered {
             let Some(admitted) = store.cached().await?.current(host) else { return Ok(self.forget(host)) };
             record = admitted;
         }
@@ -116,6 +119,13 @@ impl Worker {
             self.circles.note_move(&self.context.store, &record).await;
         }
         let mut outcome = self.schedule(&record, &rules, decided).await?;
+        if matches!(outcome.evaluated, Evaluated::Stays(_))
+            && rules.counters_of_steps_aside().next().is_some()
+            && let Some(again) = Box::pin(stuck::run(&self.context, permit, &self.start_grace, host, &rules)).await?
+        {
+            outcome.evaluated = outcome.evaluated.or_after(Some(again));
+            outcome.settled = outcome.settled.with_fixed_timer();
+        }
         if let Some(retry) = Box::pin(relock::run(&self.context, host, permit)).await? {
             outcome.evaluated = outcome.evaluated.or_after(Some(retry));
             outcome.settled = outcome.settled.with_fixed_timer();
@@ -162,6 +172,7 @@ impl Worker {
         let mut snapshot = context.snapshot(record);
         let (image_retry, image_hold) = upkeep::order_image_work(context, record, rules, &snapshot).await?;
         let hold = image_hold
+            .or_else(|| kept_disks_hold(record, rules, &snapshot))
             .or_else(|| interlocking::boot_hold(record, rules, &snapshot, &self.circumstances(rules, &snapshot)))
             .or_else(|| hand_over_hold(record, context.store.undeclared_since()));
         let until_overdue = facts::until_overdue(&snapshot, rules);
@@ -242,10 +253,14 @@ impl Worker {
         // Read again, for the work that the decision has just offered.
         let committed = self.context.store.cached().await?.host(&record.host.id);
         let now = Timestamp::now();
-        let until_expiry = committed.and_then(|record| upkeep::until_next_expiry(&record, now));
+        let until_expiry = committed.as_ref().and_then(|record| upkeep::until_next_expiry(record, now));
+        let until_forgotten = committed.and_then(|record| step_memory::until_forgotten(&record, rules, now));
         let polled = questions.poll(outcome.evaluated, rules, questions.failing_for(record, now));
         let evaluated = polled.or_after(until_overdue).or_after(image_retry).or_after(until_expiry);
-        Ok(Outcome { evaluated, ..outcome })
+        Ok(Outcome {
+            evaluated: evaluated.or_after(until_forgotten),
+            settled: outcome.settled.or_after(until_forgotten),
+        })
     }
 
     /// The rules' decision, once BMCs have been asked for all facts that it reads.
@@ -313,6 +328,9 @@ impl Worker {
     /// Why the interlocks refuse a decision, if they do.
     async fn refusal(&self, evaluation: &Evaluation<'_>) -> Result<Option<Refusal>, StoreError> {
         let Evaluation { context, permit, rules, record, snapshot, decision, .. } = *evaluation;
+        if let Some(hold) = kept_disks_hold(record, rules, snapshot) {
+            return Ok(Some(Refusal::Held(hold)));
+        }
         let circumstances = self.circumstances(rules, snapshot);
         let mut intents = interlocking::intents(&context.store, record, rules, decision, Timestamp::now());
         if !intents.iter().any(Intent::needs_request)
@@ -351,6 +369,14 @@ impl Worker {
         self.context.counters.undeclared(host, 0);
         Evaluated::Gone.into()
     }
+}
+
+/// Returns the hold that keeps a host where its lost step stood. A release or a forced deletion erases nothing, and goes on.
+fn kept_disks_hold(record: &HostRecord, rules: &RuleSet, snapshot: &Snapshot) -> Option<Hold> {
+    if snapshot.instance.deletion_requested || record.request(RequestKind::ForceDelete).is_some() {
+        return None;
+    }
+    Hold::of_lost_step(record, rules, snapshot)
 }
 
 /// Whether a decision neither moves the host nor runs an action.

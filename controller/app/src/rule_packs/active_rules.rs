@@ -85,6 +85,11 @@ impl ActiveRules {
         offers.refusal = None;
     }
 
+    /// Records that no newer rules are waiting, although none were activated.
+    pub(super) fn end_refusal(&self) {
+        self.offers.lock().unwrap_or_else(PoisonError::into_inner).refusal = None;
+    }
+
     /// Records that a submitted pack was refused.
     pub fn refuse(&self, why: String) {
         let mut offers = self.offers.lock().unwrap_or_else(PoisonError::into_inner);

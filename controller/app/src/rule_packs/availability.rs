@@ -162,7 +162,7 @@ fn blocker(rules: &RuleSet, snapshot: &Snapshot, allow_unhealthy: bool) -> Optio
         return Some(Blocker::Uncleaned);
     }
     if snapshot.host.kept_off {
-        return Some(Blocker::Rules("an operator has turned it off".to_owned()));
+        return Some(Blocker::Rules("an operator or a rule has turned it off".to_owned()));
     }
     if snapshot.host.went_off {
         return Some(Blocker::Rules("it is off".to_owned()));

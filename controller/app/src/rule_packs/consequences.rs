@@ -15,6 +15,14 @@ pub fn consequences_in_words(old: &RuleSet, new: &RuleSet, comparison: &Comparis
     consequences_with_example(old, new, comparison, example)
 }
 
+/// Returns a line for each change that a site's directory makes, and for each alert that it takes away. Returns `None`
+/// if the packs differ in more than a site's own lines.
+#[must_use]
+pub fn site_changes_in_words(old: &RuleSet, new: &RuleSet) -> Option<Vec<String>> {
+    let changes = rules::site_diff(old, new)?;
+    Some(rules::lost_alerts(old, new).into_iter().chain(changes.iter().map(ToString::to_string)).collect())
+}
+
 /// Returns the [`consequences_in_words`] with this test as their example. Without one, each paragraph is a single line.
 pub(super) fn consequences_with_example(
     old: &RuleSet,

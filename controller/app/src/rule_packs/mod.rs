@@ -20,6 +20,7 @@ mod draw;
 mod files;
 mod first_release;
 mod handle;
+mod known;
 mod last_offer;
 mod layers;
 mod meanings;
@@ -43,6 +44,7 @@ mod start;
 mod switch;
 mod test_run;
 mod touched;
+mod unread;
 mod views;
 mod watch;
 
@@ -67,7 +69,7 @@ pub use availability::{Availability, Blocker, unallocatable};
 pub use baseline::Baseline;
 pub(crate) use canary::CanaryError;
 pub use canary_watch::CanaryWatch;
-pub use consequences::consequences_in_words;
+pub use consequences::{consequences_in_words, site_changes_in_words};
 pub use decision_log::DecisionLog;
 pub(crate) use decision_writer::DecisionWriter;
 pub use difference::{Aspect, Changed, Reworded};
@@ -92,6 +94,7 @@ pub(crate) use start::PackDirectory;
 pub use start::{RulePackError, prove_for_start};
 pub use test_run::TestRun;
 pub(crate) use touched::POLL_TIMEOUT;
+pub use unread::unread_files;
 
 impl RulePacks {
     /// The active rules, to share with the reconciler.
@@ -116,11 +119,13 @@ impl RulePacks {
         Ok(tx.pack(hash).await?.ok_or_else(missing)?.files)
     }
 
-    /// Reads the configured directory again and submits its pack.
+    /// Reads the configured directory again, and submits its pack unless that has been active or in a canary before. The
+    /// verdict on such a pack is neither applied nor a refusal.
     pub async fn reload(&self) -> Result<Verdict, StoreError> {
         let files = match self.settings.dir.clone() {
             Some(dir) => {
                 let read = offload_for(TIMEOUT, "reading the rules", move || {
+                    unread::warn_of_unread_files(&dir);
                     read_pack_dir(&dir).map(layers::completed).map_err(|error| error.to_string())
                 });
                 read.await.and_then(|read| read)
@@ -138,12 +143,31 @@ impl RulePacks {
                 self.rules.took();
                 Ok(Verdict { applied: true, hash: choice.active.hash().to_owned(), ..Verdict::default() })
             }
-            Ok(files) => self.apply(Proposal { files, ..Proposal::default() }).await,
+            Ok(files) => match self.replaced_pack(&files).await? {
+                Some(hash) => {
+                    self.rules.end_refusal();
+                    Ok(Verdict { hash, ..Verdict::default() })
+                }
+                None => self.apply(Proposal { files, ..Proposal::default() }).await,
+            },
             Err(why) => {
                 self.rules.refuse(why.clone());
                 Ok(Verdict { refusal: Some(why), ..Verdict::default() })
             }
         }
+    }
+
+    /// Returns the hash of these files if their pack has decided hosts before, and other rules are active now.
+    async fn replaced_pack(&self, files: &[PackFile]) -> Result<Option<String>, StoreError> {
+        let files = first_release::successor(files).unwrap_or_else(|| files.to_vec());
+        let options = self.settings.options.clone();
+        let loading = offload_for(TIMEOUT, "loading the rules", move || {
+            Some(files::compile(&files, &options).ok()?.hash().to_owned())
+        });
+        // The pack's errors are reported when it is submitted.
+        let Ok(Some(hash)) = loading.await else { return Ok(None) };
+        let is_known = known::known_packs(&mut self.store.read().await?).await?.contains(&hash);
+        Ok((is_known && hash != self.rules.current().hash()).then_some(hash))
     }
 
     /// Checks a pack, evaluates it for every host and, unless it is a dry run, activates it.

@@ -10,7 +10,7 @@ use tokio::{sync::oneshot, time::timeout};
 
 use super::{
     baseline::Baseline,
-    consequences::consequences_in_words,
+    consequences::{consequences_in_words, site_changes_in_words},
     draw::draw_faults,
     files::{compile, failing_tests},
     proofs::{Proofs, compare_packs},
@@ -72,7 +72,10 @@ pub(super) async fn offload_for<T: Send + 'static>(
 
 /// What a pack changes for any host, in words.
 pub(super) async fn foresee(active: Arc<RuleSet>, new: Arc<RuleSet>) -> Vec<String> {
-    let compare = move || consequences_in_words(&active, &new, &compare_packs(&active, &new));
+    let compare = move || {
+        let of_site = site_changes_in_words(&active, &new).filter(|lines| !lines.is_empty());
+        of_site.unwrap_or_else(|| consequences_in_words(&active, &new, &compare_packs(&active, &new)))
+    };
     let told = offload_for(COMPARISON_TIMEOUT, "comparing the packs", giving_way(compare)).await;
     told.unwrap_or_else(|why| vec![format!("{why}: run `sitectl rules diff DIR`")])
 }

@@ -51,6 +51,10 @@ impl Proofs {
             remarks: [rules.failing_guards(), answer.circles.clone(), rules.missing_purposes()].concat(),
             ..Self::default()
         };
+        proofs.remarks.extend_from_slice(rules.doubtful_steps());
+        // Releases whose packs do not state them have accepted such lines.
+        let findings = if rules.based_on().is_some() { &mut proofs.faults } else { &mut proofs.remarks };
+        findings.extend_from_slice(&answer.idle_lines);
         for proof in &answer.safety.harms {
             proofs.add_harm(rules, proof, &inheritance);
         }
@@ -94,8 +98,8 @@ impl Proofs {
         self.lost.iter().chain(&self.tolerated).cloned().collect()
     }
 
-    /// Returns all that does not refuse the pack: what is [unproved](Self::unproved), guards that must fail, circles, and
-    /// purposes that nothing in the pack has.
+    /// Returns all that does not refuse the pack: what is [unproved](Self::unproved), guards that must fail, circles,
+    /// doubtful steps, and purposes that nothing in the pack has.
     #[must_use]
     pub fn warnings(&self) -> Vec<Diagnostic> {
         [self.unproved(), self.remarks.clone()].concat()

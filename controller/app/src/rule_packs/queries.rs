@@ -99,6 +99,12 @@ impl RuleQueries {
         choice.active.states().chain(of_canary).map(ToString::to_string).collect()
     }
 
+    /// True if a site's step decides the host now.
+    pub(crate) fn waits_at_step(&self, host: &HostRecord) -> bool {
+        let rules = self.rules.of(host);
+        rules.has_site_steps() && rules.deciding_step(&self.snapshot_now(host)).is_some()
+    }
+
     /// Why a request to the host has no effect now; `ask` sets or withdraws it.
     pub(crate) fn ignores(&self, host: &HostRecord, ask: fn(&mut rules::Requests, bool)) -> Option<String> {
         let rules = self.rules.of(host);

@@ -34,6 +34,7 @@ struct Entry {
 pub(super) struct Answer {
     pub(super) safety: Safety,
     pub(super) circles: Vec<Diagnostic>,
+    pub(super) idle_lines: Vec<Diagnostic>,
 }
 
 /// Returns this controller's class of an action.
@@ -58,7 +59,13 @@ pub(super) fn ask_prover(rules: &RuleSet, exempt_rules: &[String]) -> Arc<Answer
         limits: rules.limits().map(|(_, limit)| limit).collect(),
         exempt_rules: exempt_rules.to_vec(),
     };
-    let prove = || Arc::new(Answer { safety: rules.prove_safety(impact, exempt_rules), circles: rules.circles() });
+    let prove = || {
+        Arc::new(Answer {
+            safety: rules.prove_safety(impact, exempt_rules),
+            circles: rules.circles(),
+            idle_lines: rules.idle_lines(),
+        })
+    };
     Arc::clone(entry_for(question).answer.get_or_init(prove))
 }
 

@@ -9,12 +9,12 @@ use types::Timestamp;
 
 use super::{
     choice::{PackChoice, stranded},
-    difference::{Changed, Difference, Rewordings, cause},
+    difference::{Aspect, Changed, Difference, Rewordings, cause},
     offload::{ACTIVATION_TIMEOUT, offload_for},
     share::HostCount,
     views::{AlikeStates, reworded_detail, view_changes},
 };
-use crate::{facts, status::dpu_health::silence_classifications};
+use crate::{facts, interlocks::Hold, status::dpu_health::silence_classifications};
 
 /// Effects of new rules on the site as it is now.
 #[derive(Debug, Default)]
@@ -79,7 +79,19 @@ pub(super) fn site_changes(now: &RuleSet, then: &RuleSet) -> Vec<String> {
     ];
     let changed = settings.into_iter().filter(|(_, before, after)| before != after);
     let changed = changed.map(|(what, before, after)| format!("{what} changes from {before} to {after}"));
-    changed.chain(rules::purpose_changes(now, then).iter().map(ToString::to_string)).collect()
+    let purposes = rules::purpose_changes(now, then);
+    changed.chain(removed_steps(now, then)).chain(purposes.iter().map(ToString::to_string)).collect()
+}
+
+/// Names each step that the new rules do not have at its place, also if no host is there.
+fn removed_steps(now: &RuleSet, then: &RuleSet) -> Vec<String> {
+    let removed = now.site_steps().filter(|step| then.site_steps().all(|other| other != *step));
+    let in_words = |(name, place): (&str, &str)| {
+        let held =
+            if place == rules::BEFORE_WIPE { ": hosts that wait at it keep their disks, and are held" } else { "" };
+        format!("the step `{name}` at `{place}` is removed{held}")
+    };
+    removed.map(in_words).collect()
 }
 
 impl Shadow {
@@ -95,6 +107,14 @@ impl Shadow {
         if self.look(host, &snapshot, now, then, &mut changes) {
             hear_all(&mut snapshot);
             self.look(host, &snapshot, now, then, &mut changes);
+        }
+        // The interlock, and not the rules' decision, says what happens to a host that it holds.
+        for change in changes.iter_mut().filter(|change| change.aspect == Aspect::Decision) {
+            for (text, rules) in [(&mut change.before, now), (&mut change.after, then)] {
+                if let Some(hold) = Hold::of_lost_step(record, rules, &snapshot) {
+                    *text = hold.describe(record);
+                }
+            }
         }
         if changes.iter().any(|change| change.counts(&snapshot, now)) {
             self.counted.add(has_tenant);

@@ -13,14 +13,16 @@ use super::{
     draw::draw_faults,
     files::{PackReadError, compile, failing_tests, read_pack_dir, with_actions},
     first_release,
-    handle::{KNOWN_USES, RulePacks, RuleSettings},
+    handle::{RulePacks, RuleSettings},
     keep,
+    known::known_packs,
     layers::completed,
     offload::offload_for,
     proofs::Proofs,
     proposal::{Proposal, lacking, stranded_by},
     running_canary::Canary,
     shipped::{ShippedPack, missing_corrections},
+    unread::warn_of_unread_files,
 };
 use crate::change::ChangeContext;
 
@@ -103,25 +105,25 @@ impl RulePacks {
         {
             warn!("{warning}");
         }
-        let mut used: Vec<String> = tx.pack_uses(KNOWN_USES).await?.into_iter().map(|used| used.hash).collect();
-        let kept = match used.first() {
+        let last_hash = tx.pack_uses(1).await?.pop().map(|used| used.hash);
+        let kept = match &last_hash {
             Some(hash) => tx.pack(hash).await?,
             None => None,
         };
-        let tried = tx.tried_packs().await?;
+        let mut known = known_packs(&mut tx).await?;
         drop(tx);
         let is_dir_active = is_same_pack(settings.dir.as_deref(), kept.as_ref());
-        let last = match used.first().map(|hash| last_active(hash, kept, &settings.options)).transpose() {
+        let last = match last_hash.as_ref().map(|hash| last_active(hash, kept, &settings.options)).transpose() {
             Err(error) if settings.replace => {
                 warn!(%error, "the rules that were active last will be replaced");
                 let rules = replace_with_dir(&store, &settings, &exempt_rules).await?;
-                used.push(rules.hash().to_owned());
+                known.push(rules.hash().to_owned());
                 Some(rules)
             }
             last => {
                 let last = last?;
                 if let Some((rules, files)) = &last
-                    && used.first().is_some_and(|hash| hash == first_release::HASH)
+                    && last_hash.as_deref() == Some(first_release::HASH)
                 {
                     warn!("{}", first_release::REPLACED);
                     let mut tx = ChangeContext::new(&store, None).begin().await?;
@@ -131,12 +133,7 @@ impl RulePacks {
                 last.map(|(rules, _)| rules)
             }
         };
-        // A directory with the first release's pack is no new offer.
-        if used.iter().any(|hash| hash == first_release::HASH) {
-            used.push(first_release::SUCCESSOR_HASH.to_owned());
-        }
-        // A restart must not give all hosts what a canary is trying, or has failed with.
-        used.extend(tried);
+        settings.dir.iter().for_each(|dir| warn_of_unread_files(dir));
         let fresh = match &settings.dir {
             // Those files are loaded already, and are no new offer.
             Some(_) if is_dir_active => Ok(None),
@@ -145,7 +142,7 @@ impl RulePacks {
             None => Ok(None),
         };
         let (rules, offer) = match (last, fresh) {
-            (Some(last), Ok(Some((rules, files)))) if !used.iter().any(|hash| hash == rules.hash()) => {
+            (Some(last), Ok(Some((rules, files)))) if !known.iter().any(|hash| hash == rules.hash()) => {
                 (last, Some(Ok(files)))
             }
             (Some(last), Ok(_)) => (last, None),

@@ -60,7 +60,7 @@ fn describe(seen: &AlertSeen) -> String {
 }
 
 /// Returns the reason for which an operator has cordoned the host or its rack.
-fn planned_work<'a>(record: &'a HostRecord, rules: &RuleSet) -> Option<&'a str> {
+pub(crate) fn planned_work<'a>(record: &'a HostRecord, rules: &RuleSet) -> Option<&'a str> {
     let probe = rules.purposes().name_to_raise(Purpose::PlannedWork);
     let reports = record.health.get(&record.host.id).into_iter().flatten().chain(&record.rack_health);
     let cordon = reports.flat_map(|applied| &applied.report.alerts).find(|alert| alert.id == probe)?;

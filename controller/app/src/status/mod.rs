@@ -5,7 +5,7 @@ pub(crate) mod cycles;
 pub mod dpu_health;
 pub mod explanation;
 pub(crate) mod gravity;
-mod headline;
+pub(crate) mod headline;
 pub(crate) mod lasting_counters;
 pub mod pending;
 pub(crate) mod power;

@@ -27,6 +27,22 @@ pub const FORMER_TENANT: TypedFinding<Option<String>> = TypedFinding::declare(
     End::Wipe,
 );
 
+/// The last tenant who has had the host.
+pub const LAST_TENANT: TypedFinding<Option<String>> = TypedFinding::declare(
+    Stored::plain(FindingId::of(rules::Tenancy::last_tenant)),
+    Repair::Discard("the host counts as one that has never had a tenant"),
+    Times::None,
+    End::Machine,
+);
+
+/// The host was added as a new one, and has not been on offer since.
+pub const NEVER_OFFERED: TypedFinding<bool> = TypedFinding::declare(
+    Stored::plain(FindingId::named("steps.never_offered")),
+    Repair::SetFlag,
+    Times::None,
+    End::Machine,
+);
+
 /// A tenant's system may run on the host. It outlasts the instance: only a restart or a power-off makes it false.
 ///
 /// The controller's own quarantine is derived from it, so write it only with the store's `note_tenant_system` and

@@ -71,6 +71,8 @@ pub enum WorkResult {
     Expired,
     /// It is no longer needed.
     Withdrawn,
+    /// It was answered with a final no.
+    Refused,
 }
 
 /// As it is sent and stored.

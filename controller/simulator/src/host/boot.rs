@@ -11,7 +11,7 @@ use std::{
 use anyhow::{Context as _, Result};
 use host_agent::{
     Call,
-    simulated::{FakeMachine, Image, Request},
+    simulated::{FakeMachine, Fault, Image, Request},
 };
 use proto::{
     MachineId,
@@ -35,6 +35,8 @@ use super::{
 
 /// Directory of the hosts' fake machines, beside the file with the controller's address.
 const MACHINES: &str = "fake-machines";
+/// These directories are beside it too. While one has a file with a host's name, that host fails its validation, or its wipe.
+pub const FAULT_DIRECTORIES: [&str; 2] = ["failing-validation", "failing-wipe"];
 /// Time limit for a call to the controller.
 const CALL_TIMEOUT: Duration = Duration::from_secs(5);
 /// Interval at which a host looks whether its self-test has ended.
@@ -94,7 +96,7 @@ async fn boot(vendor: &Vendor, booted: &BootedAs, time: Duration) {
         sleep(SELF_TEST_POLL).await;
     }
     vendor.print("Simulated firmware: the self-test has passed");
-    let mut host = BootedHost { vendor, booted, system: System::Firmware };
+    let mut host = BootedHost { vendor, booted, system: System::Firmware, discovered: None };
     loop {
         if !vendor.bmc_faults().silent {
             match host.look().await {
@@ -128,6 +130,8 @@ struct BootedHost<'a> {
     vendor: &'a Vendor,
     booted: &'a BootedAs,
     system: System,
+    /// The machine on which the discovery image has run last.
+    discovered: Option<FakeMachine>,
 }
 
 impl BootedHost<'_> {
@@ -168,16 +172,29 @@ impl BootedHost<'_> {
                 _ => {
                     // A site that knows the disks accepts no report without them.
                     let reports_hardware = target == Some("discovery") || host.hardware.is_some();
-                    let image = Image::discovery(&self.machine(&host), id.clone(), reports_hardware)?;
+                    let machine = self.machine(&host);
+                    let image = Image::discovery(&machine, id.clone(), reports_hardware)?;
+                    self.discovered = Some(machine);
                     self.vendor.print("The discovery image is up");
                     self.system = System::Discovery(image, id);
                 }
             }
         }
+        if let Some(machine) = &self.discovered {
+            machine.set_fault(host.summary.as_ref().and_then(|summary| self.fault(summary)));
+        }
         if self.system.work(&forge, relay, self.booted.tpm.as_ref(), target == Some("discovery")).await? {
             self.system = System::Firmware;
         }
         Ok(Next::Again)
+    }
+
+    /// Returns the fault that a file asks for. Each lasts only for its own work, so that the host comes as far as that.
+    fn fault(&self, host: &HostSummary) -> Option<Fault> {
+        let [validation, wipe] = FAULT_DIRECTORIES;
+        let is_validated = host.purposes.iter().any(|purpose| purpose == "machine_validation");
+        let (directory, fault) = if is_validated { (validation, Fault::BrokenDrive) } else { (wipe, Fault::WornDrive) };
+        self.booted.controller_file.with_file_name(directory).join(&host.name).exists().then_some(fault)
     }
 
     fn machine(&self, host: &HostDetail) -> FakeMachine {

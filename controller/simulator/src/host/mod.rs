@@ -25,7 +25,7 @@ mod vendor_post;
 mod vendor_power;
 mod vendor_service;
 
-pub use boot::controller_address;
+pub use boot::{FAULT_DIRECTORIES, controller_address};
 pub use config::{SimHostConfig, SystemConfig};
 pub(crate) use hardware::inventory;
 pub use hardware::inventory_report;

@@ -232,7 +232,7 @@ pub(super) fn in_words(host: &HostSummary, now: SystemTime) -> String {
         words += &format!(" (last read as {}, {})", host.last_power, ago(&host.last_power_at, now));
     }
     match host.wanted_off_by.as_str() {
-        "operator" => words + "; an operator has turned it off",
+        "operator" => words + "; an operator or a rule has turned it off",
         "tenant" => words + "; its tenant has stopped it",
         _ => words,
     }

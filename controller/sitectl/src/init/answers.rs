@@ -86,7 +86,7 @@ pub(super) struct Answers {
     pub(super) more: More,
 }
 
-struct Yes(bool);
+pub(super) struct Yes(pub(super) bool);
 
 impl FromStr for Yes {
     type Err = &'static str;
@@ -230,7 +230,7 @@ pub(super) fn unfit(why: impl Display) -> Failure {
 }
 
 /// The values of an answer, asked again until all are valid; none without a terminal.
-fn ask<T: FromStr<Err: Display>>(question: &str) -> Result<Vec<T>, Failure> {
+pub(super) fn ask<T: FromStr<Err: Display>>(question: &str) -> Result<Vec<T>, Failure> {
     while terminal::is_interactive() {
         let mut answer = String::new();
         write!(io::stderr(), "{question}: ")

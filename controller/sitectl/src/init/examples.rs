@@ -7,8 +7,7 @@ use std::{
     path::Path,
 };
 
-use app::ShippedPack;
-
+use super::rules::RulesForm;
 use crate::{failure::Failure, output::Format};
 
 pub(super) const CONFIG: &str = "site-controller.toml";
@@ -19,14 +18,15 @@ const EXAMPLE_CONFIG: &str = include_str!("../../../site-controller.example.toml
 const EXAMPLE_SITE: &str = include_str!("../../../site.example.yaml");
 
 /// Writes the files, unless one of them is there.
-pub(super) fn run(dir: &Path, format: Format) -> Result<String, Failure> {
+pub(super) fn run(dir: &Path, form: Option<RulesForm>, format: Format) -> Result<String, Failure> {
     let names = [CONFIG, SITE_FILE, RULES];
     let existing: Vec<_> = names.into_iter().filter(|name| fs::symlink_metadata(dir.join(name)).is_ok()).collect();
     if !existing.is_empty() {
         let existing = existing.join(", ");
         return Err(Failure::Refused(format!("{} already has {existing}: nothing was written", dir.display())));
     }
-    write(dir).map_err(|error| Failure::Refused(format!("cannot write to {}: {error}", dir.display())))?;
+    write(dir, RulesForm::choose(form)?)
+        .map_err(|error| Failure::Refused(format!("cannot write to {}: {error}", dir.display())))?;
     let [config, site_file, rules] = names.map(|name| dir.join(name).display().to_string());
     let quoted = shlex::try_quote(&config).unwrap_or_default();
     format.answer(&serde_json::json!({ "config": config, "site_file": site_file, "rules": rules }), |_| {
@@ -40,14 +40,14 @@ pub(super) fn run(dir: &Path, format: Format) -> Result<String, Failure> {
     })
 }
 
-fn write(dir: &Path) -> io::Result<()> {
+fn write(dir: &Path, form: RulesForm) -> io::Result<()> {
     let create = |path: &Path, text: &str, mode| {
         OpenOptions::new().write(true).create_new(true).mode(mode).open(path)?.write_all(text.as_bytes())
     };
     let rules = dir.join(RULES);
     fs::create_dir_all(rules.join("tests"))?;
-    for file in ShippedPack::current().files() {
-        create(&rules.join(&file.path), &file.text, 0o666)?;
+    for (path, text) in form.files() {
+        create(&rules.join(path), &text, 0o666)?;
     }
     // It may get the passwords of BMCs.
     create(&dir.join(SITE_FILE), &site_file(), 0o640)?;

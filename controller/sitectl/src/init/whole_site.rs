@@ -7,12 +7,13 @@ use std::{
     path::Path,
 };
 
-use app::{ShippedPack, boot::FILES_PATH};
+use app::boot::FILES_PATH;
 use serde_json::json;
 
 use super::{
     answers::{Answers, unfit},
     examples::{CONFIG, RULES, SITE_FILE},
+    rules::RulesForm,
     texts::{self, DPU_FILES, KEA_ACCESS, PACKAGED},
 };
 use crate::{
@@ -31,13 +32,13 @@ const IMAGES: &str = "images";
 const OF_CONTROLLER: [&str; 5] = ["controller.pem", "controller.key", "clients.pem", "dpu-ca.pem", "dpu-ca.key"];
 
 /// The package's settings, if nobody has changed them, are the only file that is replaced.
-pub(super) fn run(dir: &Path, answers: &Answers, format: Format) -> Result<String, Failure> {
+pub(super) fn run(dir: &Path, answers: &Answers, form: Option<RulesForm>, format: Format) -> Result<String, Failure> {
     let failed = |error: io::Error| Failure::Refused(format!("cannot write to {}: {error}", dir.display()));
     let (dir, keys) =
         (&std::path::absolute(dir).map_err(failed)?, &std::path::absolute(&answers.more.pki).map_err(failed)?);
     let is_packaged = fs::read_to_string(dir.join(CONFIG)).is_ok_and(|text| text == PACKAGED);
     let state = if is_packaged { Path::new(PACKAGE_STATE) } else { dir };
-    let files = files(dir, answers, state)?;
+    let mut files = files(answers, state)?;
     let own =
         files.iter().map(|(name, _)| name.as_str()).chain(["pki"]).filter(|name| !(is_packaged && *name == CONFIG));
     let existing: Vec<_> = own.filter(|name| fs::symlink_metadata(dir.join(name)).is_ok()).collect();
@@ -56,6 +57,10 @@ pub(super) fn run(dir: &Path, answers: &Answers, format: Format) -> Result<Strin
     }
     if ["ca", "dpu-ca", "clients", "controller"].contains(&answers.more.operator.as_str()) {
         return Err(Failure::Usage("--operator: one of the site's own certificates has that name".to_owned()));
+    }
+    if !dir.join(RULES).exists() {
+        let rules = RulesForm::choose(form)?.files();
+        files.extend(rules.into_iter().map(|(path, text)| (format!("{RULES}/{path}"), text)));
     }
     fs::create_dir_all(dir).map_err(failed)?;
     rustix::fs::access(dir, rustix::fs::Access::WRITE_OK).map_err(|error| failed(error.into()))?;
@@ -143,7 +148,7 @@ fn store_profile(Answers { address, more, .. }: &Answers, keys: &Path) -> String
 }
 
 /// The names and texts of the files, once the controller's own readers have accepted them.
-fn files(dir: &Path, answers: &Answers, state: &Path) -> Result<Vec<(String, String)>, Failure> {
+fn files(answers: &Answers, state: &Path) -> Result<Vec<(String, String)>, Failure> {
     let (settings, site_file) = (texts::settings(answers, state), texts::site_file(answers));
     fleet::Config::parse(CONFIG, &settings).map_err(unfit)?;
     app::SiteFile::parse(SITE_FILE, &site_file).map_err(unfit)?;
@@ -154,9 +159,7 @@ fn files(dir: &Path, answers: &Answers, state: &Path) -> Result<Vec<(String, Str
         files.push(("dpu-agent.toml", texts::agent(answers)));
     }
     files.extend(answers.more.management_prefix.map(|_| (KEA_ACCESS.0, KEA_ACCESS.1.to_owned())));
-    let rules = ShippedPack::current().files().into_iter().filter(|_| !dir.join(RULES).exists());
-    let rules = rules.map(|file| (format!("{RULES}/{}", file.path), file.text));
-    Ok(files.into_iter().map(|(name, text)| (name.to_owned(), text)).chain(rules).collect())
+    Ok(files.into_iter().map(|(name, text)| (name.to_owned(), text)).collect())
 }
 
 /// Secrets belong to whoever owns the state, which is the controller's user.

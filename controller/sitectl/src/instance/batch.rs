@@ -285,6 +285,13 @@ pub(crate) async fn matching(controller: &mut Controller, filter: &ListServersRe
     pages.await.map_err(failure)
 }
 
+/// Returns the details of an instance that has left the list, which say if the site has refused it.
+async fn why_gone(controller: &mut Controller, server: &Server) -> String {
+    let id = proto::common::InstanceId { value: server.id.clone() };
+    let found = super::lookup::by_id(controller, &id).await.ok().flatten();
+    found.as_ref().map(super::view::details_of).unwrap_or_default()
+}
+
 impl Wait {
     /// Servers of one tenant once all are in a state, if the option asks for that. One that is gone is `terminated`.
     pub(super) async fn until(
@@ -312,7 +319,9 @@ impl Wait {
             let Some(late) = now.iter().find(is_lost).or_else(|| now.iter().find(|one| one.state != state)) else {
                 return Ok(now);
             };
-            let news = format!("{} is {}: {}", late.name, late.state, late.details);
+            let details =
+                if late.state == "terminated" { why_gone(controller, late).await } else { late.details.clone() };
+            let news = format!("{} is {}: {details}", late.name, late.state);
             let news = news.trim_end_matches(": ");
             if is_lost(&late) || began.elapsed().as_secs() >= self.timeout {
                 return Err(Failure::Refused(format!("after {}, {news}", span(began.elapsed()))));

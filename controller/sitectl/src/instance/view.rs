@@ -110,6 +110,12 @@ pub(crate) fn state_of(instance: &Instance) -> String {
     actual.map_or_else(|| nico_state(instance), |actual| actual.state.clone())
 }
 
+/// Returns what the controller says to the tenant about the instance's state. It can be empty.
+pub(crate) fn details_of(instance: &Instance) -> String {
+    let tenant = instance.status.as_ref().and_then(|status| status.tenant.as_ref());
+    tenant.map(|tenant| tenant.state_details.clone()).unwrap_or_default()
+}
+
 fn nico_state(instance: &Instance) -> String {
     let tenant = instance.status.as_ref().and_then(|status| status.tenant.as_ref());
     tenant.map_or(TenantState::Invalid, |tenant| tenant.state()).as_str_name().to_lowercase()

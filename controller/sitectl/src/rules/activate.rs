@@ -55,6 +55,7 @@ struct How {
 impl Apply {
     pub(super) async fn run(self, mut controller: Controller, format: Format) -> Result<String, Failure> {
         let dir = self.pack.own_dir()?;
+        self.pack.warn_of_unread_files();
         let files = app::read_pack_dir(dir).map_err(|error| Failure::Usage(error.to_string()))?;
         let tests = app::tests_digest(&files);
         let files: Vec<RuleFile> =

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use app::Proofs;
+use app::{Proofs, ShippedPack};
 use rules::{Diagnostic, RuleSet, Verdict};
 use serde_json::{Value, json};
 use url::Url;
 
-use super::{pack::Pack, proving::Proving};
+use super::{differences::in_terms_of_site, pack::Pack, proving::Proving};
 use crate::{
     failure::Failure,
     output::{Format, colours},
@@ -28,21 +28,28 @@ impl Check {
             (Ok(rules), _) => rules,
             (Err(faults), Format::Sarif) => return self.as_sarif(&faults.diagnostics, &[]),
             (Err(faults), Format::Json) => return Err(as_json(&faults.diagnostics)),
-            (Err(_), _) => self.pack.load()?,
+            (Err(_), _) => {
+                self.pack.warn_of_unread_files();
+                self.pack.load()?
+            }
         };
         let proofs = self.proving.prove(&rules)?;
         match (proofs.check(&rules), format) {
             (checked, Format::Sarif) => {
-                self.as_sarif(&checked.err().unwrap_or_default().diagnostics, &proofs.warnings())
+                self.as_sarif(&checked.err().unwrap_or_default().diagnostics, &self.warnings(&proofs))
             }
             (Ok(()), _) => self.summary(&rules, &proofs, format),
             (Err(faults), Format::Json) => Err(as_json(&faults.diagnostics)),
             (Err(faults), _) => {
                 let mut paragraphs = vec![self.pack.refusal(app::draw_faults(&faults, colours())).to_string()];
-                paragraphs.extend(self.proving.advice());
+                paragraphs.extend(self.proving.advice(&faults));
                 Err(Failure::Refused(paragraphs.join("\n\n")))
             }
         }
+    }
+
+    fn warnings(&self, proofs: &Proofs) -> Vec<Diagnostic> {
+        [self.pack.unread_files(), proofs.warnings()].concat()
     }
 
     fn as_sarif(&self, faults: &[Diagnostic], warnings: &[Diagnostic]) -> Result<String, Failure> {
@@ -58,17 +65,26 @@ impl Check {
         // Scripts read `interpreted`, the guards that are not compiled. A pack with such a guard does not load.
         let value = json!({
             "hash": rules.hash(), "states": states, "arms": arms, "gates": gates, "faults": [], "interpreted": [],
-            "invariants": proofs.own, "interlocks": interlocks, "exemptions": exemptions, "warnings": proofs.warnings()
+            "invariants": proofs.own, "interlocks": interlocks, "exemptions": exemptions, "warnings": self.warnings(proofs)
         });
         format.answer(&value, |_| {
             let dir = self.pack.name().display();
             let doubt = if proofs.unproved().is_empty() { "" } else { ", but NOT ALL IS PROVED" };
-            let mut lines = vec![
-                format!("{dir}: {states} states, {arms} arms, {gates} gates, no fault{doubt}"),
-                format!("hash {}", rules.hash()),
-            ];
-            if let Some(release) = rules.sources().values().find_map(|text| rules::extended_release(text)) {
-                lines.push(format!("extends the shipped rules of release {release}"));
+            let release = rules.sources().values().find_map(|text| rules::extended_release(text));
+            let size = if release.is_some() {
+                String::new()
+            } else {
+                format!("{states} states, {arms} arms, {gates} gates, ")
+            };
+            let mut lines = vec![format!("{dir}: {size}no fault{doubt}"), format!("hash {}", rules.hash())];
+            if let Some(release) = release {
+                let own =
+                    rules.sources().keys().map(|file| &**file).filter(|file| !file.starts_with(rules::SHIPPED_DIR));
+                lines.push(format!(
+                    "extends the shipped rules of release {release} with {}",
+                    Vec::from_iter(own).join(", ")
+                ));
+                lines.extend(additions(rules, release));
             }
             if !proofs.own.is_empty() {
                 let proved = proofs.own.iter().filter(|proof| proof.verdict == Verdict::Proved).count();
@@ -79,10 +95,16 @@ impl Check {
             for (place, verb, reason) in rules.exemptions() {
                 lines.push(format!("  except for {place}, which says {verb}({reason:?})"));
             }
-            lines.extend(proofs.warnings().iter().map(|warning| format!("warning: {warning}")));
+            lines.extend(self.warnings(proofs).iter().map(|warning| format!("warning: {warning}")));
             lines.join("\n")
         })
     }
+}
+
+/// Says what a site's directory adds to the shipped rules of its release.
+fn additions(rules: &RuleSet, release: &str) -> Option<String> {
+    let shipped = app::load_pack_files(ShippedPack::of_release(release)?.files()).ok()?;
+    in_terms_of_site(&shipped, rules)
 }
 
 fn condition_as_json(proof: &rules::HarmProof) -> Value {

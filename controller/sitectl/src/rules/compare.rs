@@ -7,7 +7,7 @@ use rules::{Decision, RuleSet, Snapshot, diff};
 use serde::Serialize;
 
 use super::{
-    differences::{for_any_host, text},
+    differences::{for_any_host, in_terms_of_site, text},
     pack::Pack,
     stored,
 };
@@ -22,14 +22,16 @@ pub(crate) struct Diff {
     /// Directories of the old and the new pack; a single one is compared with the site's active pack
     #[arg(value_name = "DIR", num_args = 1..=2, required = true)]
     dirs: Vec<PathBuf>,
-    /// Shows only what changes for any host, with an example of each; also as JSON
+    /// Shows only what changes for any host in the shipped states, with an example of each; also as JSON
     #[arg(long)]
     consequences: bool,
 }
 
 impl Diff {
     pub(super) async fn run(mut self, controller: &ControllerArgs, format: Format) -> Result<String, Failure> {
-        let new = Pack::at(self.dirs.pop().unwrap_or_default()).load()?;
+        let pack = Pack::at(self.dirs.pop().unwrap_or_default());
+        pack.warn_of_unread_files();
+        let new = pack.load()?;
         let old = match self.dirs.pop() {
             Some(dir) => Pack::at(dir).load()?,
             None => stored::load(&stored::fetch(&mut controller.connect().await?, "").await?)
@@ -45,6 +47,9 @@ impl Diff {
             });
         }
         format.answer(&diff(&old, &new), |changes| {
+            if let Some(of_site) = in_terms_of_site(&old, &new) {
+                return of_site;
+            }
             let consequences = || app::consequences_in_words(&old, &new, &app::compare_packs(&old, &new));
             let text = text(&old, &new, changes);
             if changes.is_empty() { text } else { format!("{}\n\n{text}", for_any_host(&consequences())) }

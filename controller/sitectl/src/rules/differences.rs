@@ -11,6 +11,14 @@ pub(super) fn text(old: &RuleSet, new: &RuleSet, changes: &[Change]) -> String {
     }
 }
 
+/// Says what a site's directory has changed, beginning with the alerts that it takes away. Returns `None` if the packs
+/// differ in more than a site's own lines, or in none of those.
+pub(super) fn in_terms_of_site(old: &RuleSet, new: &RuleSet) -> Option<String> {
+    let changes = rules::site_diff(old, new).filter(|changes| !changes.is_empty())?;
+    let lost_alerts = rules::lost_alerts(old, new).into_iter().map(|lost| format!("! {lost}"));
+    Some(Vec::from_iter(lost_alerts.chain(changes.iter().map(line))).join("\n"))
+}
+
 fn line(change: &Change) -> String {
     let sign = match change.kind {
         ChangeKind::Added => '+',

@@ -10,7 +10,7 @@ use app::{PackReadError, ShippedPack};
 use rules::{Diagnostic, LoadError, Place, RuleSet};
 use store::PackFile;
 
-use crate::{failure::Failure, output::colours};
+use crate::{failure::Failure, output::colours, terminal};
 
 /// Where a pack is looked for if none is named: in a checkout, in a directory of `sitectl init`, and here.
 const USUAL_DIRS: [&str; 3] = ["rules/managed_host", "rules", "."];
@@ -26,7 +26,7 @@ pub(crate) struct Pack {
 
 pub(super) fn has_rules(dir: &Path) -> bool {
     let mut files = fs::read_dir(dir).into_iter().flatten().flatten();
-    files.any(|file| file.path().extension().is_some_and(|extension| extension == "rhai"))
+    files.any(|file| file.file_name().to_str().is_some_and(|name| name.ends_with(".rhai") && !name.starts_with('.')))
 }
 
 impl Pack {
@@ -58,6 +58,16 @@ impl Pack {
 
     fn files(&self) -> Result<Vec<PackFile>, PackReadError> {
         self.dir().map_or_else(|| Ok(ShippedPack::current().files()), app::read_pack_dir)
+    }
+
+    /// Returns a warning for each file that looks like a part of it, and is not read.
+    pub(super) fn unread_files(&self) -> Vec<Diagnostic> {
+        self.dir().map(app::rule_packs::unread_files).unwrap_or_default()
+    }
+
+    /// Prints those warnings beside the command's answer.
+    pub(super) fn warn_of_unread_files(&self) {
+        self.unread_files().iter().for_each(|warning| terminal::warn(&format!("warning: {warning}")));
     }
 
     /// The texts of its tests, by file name.

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use app::{Proofs, rule_packs::Baseline};
-use rules::RuleSet;
+use rules::{LoadError, RuleSet};
 
 use super::pack::Pack;
 use crate::failure::Failure;
@@ -43,15 +43,16 @@ impl Proving {
         let mut all = Vec::new();
         if let Err(faults) = proofs.check(rules) {
             all = app::draw_faults(&faults, false);
-            all.extend(self.advice());
+            all.extend(self.advice(&faults));
         }
         all.extend(proofs.unproved().iter().map(|warning| format!("warning: {warning}")));
         all
     }
 
     /// Returns what to say after violations, which the site may have already.
-    pub(super) fn advice(&self) -> Option<String> {
-        if self.baseline.is_some() || self.strict {
+    pub(super) fn advice(&self, faults: &LoadError) -> Option<String> {
+        let has_violation = faults.diagnostics.iter().any(|fault| fault.check == "violated");
+        if self.baseline.is_some() || self.strict || !has_violation {
             return None;
         }
         let advice = "a site accepts the violations that its active rules have too: to see only the new ones, run \

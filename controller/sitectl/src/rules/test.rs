@@ -75,6 +75,7 @@ impl Test {
     }
 
     fn once(&self, format: Format) -> Result<String, Failure> {
+        self.pack.warn_of_unread_files();
         let rules = match format {
             Format::Json => self.pack.check().map_err(|faults| check::as_json(&faults.diagnostics))?,
             Format::Junit => self.pack.check().map_err(|faults| {

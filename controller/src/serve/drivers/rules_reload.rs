@@ -46,6 +46,14 @@ impl StaticDriver for RulesReload {
             info!(hash = verdict.hash, "rules were reloaded");
             return Ok(());
         }
+        if verdict.refusal.is_none() {
+            let hash = verdict.hash;
+            info!(
+                hash,
+                "the directory's rules are not new, so the active ones stay; `sitectl rules rollback` goes back"
+            );
+            return Ok(());
+        }
         let (refusal, faults) = (verdict.refusal.unwrap_or_default(), verdict.faults.join("\n\n"));
         warn!(refusal, "the rules were not changed\n{faults}");
         Err(PassError::other(format!("the rules were not changed: {refusal}")))

@@ -160,7 +160,13 @@ impl Tx {
         let instance = self.instance(id).await?.ok_or_else(|| StoreError::missing("instance", id))?;
         let now = Timestamp::now();
         self.put_finding(&instance.host, &fleet::CLEANING_DUE.finding(&Some(true), now)).await?;
-        self.put_finding(&instance.host, &fleet::FORMER_TENANT.finding(&Some(instance.tenant.clone()), now)).await?;
+        // A tenant who has withdrawn or was refused before the hand-over has left nothing on the host.
+        let has_had_host = self.findings(&instance.host).await?.iter().any(|finding| finding.is(FindingId::TENANCY));
+        if has_had_host {
+            let tenant = Some(instance.tenant.clone());
+            self.put_finding(&instance.host, &fleet::FORMER_TENANT.finding(&tenant, now)).await?;
+            self.put_finding(&instance.host, &fleet::LAST_TENANT.finding(&tenant, now)).await?;
+        }
         self.put_finding(&instance.host, &fleet::BMC_ACCOUNTS_DUE.finding(&true, now)).await?;
         Box::pin(self.detach_public_addresses(&instance)).await?;
         self.end_findings(&instance.host, fleet::declared::End::Instance).await?;

@@ -77,12 +77,12 @@ impl Tx {
         Ok(())
     }
 
-    /// Records the fact `host.is_new` for those hosts, added in this transaction, that are not taken over from
+    /// Records that those hosts are new and were never offered, added in this transaction, that are not taken over from
     /// another system. A host is taken over if it starts in a free state.
     pub(super) async fn mark_new(&mut self, purposes: &Purposes, hosts: &[&NewHost], now: Timestamp) -> Result<()> {
-        let fact = FindingId::from(rules::Host::is_new);
+        let facts = [FindingId::from(rules::Host::is_new), fleet::NEVER_OFFERED.id()];
         let new: Vec<_> = hosts.iter().filter(|host| !purposes.includes(Purpose::Free, host.state.as_str())).collect();
-        for some in new.chunks(CHUNK) {
+        for (some, fact) in new.chunks(CHUNK).flat_map(|some| facts.map(|fact| (some, fact))) {
             let mut query = sqlx::query(AssertSqlSafe(format!(
                 "INSERT INTO findings (machine_id, name, value, at) VALUES {}",
                 rows(4, some.len())

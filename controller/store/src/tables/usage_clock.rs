@@ -64,6 +64,13 @@ impl Tx {
         self.note_usage_time(&instance.host, FindingId::USAGE_END, now).await
     }
 
+    /// Lets the usage of a released instance end when it began, so that nothing of it is billed.
+    pub async fn note_no_usage(&mut self, instance: &Instance, now: Timestamp) -> Result<()> {
+        let findings = self.findings(&instance.host).await?;
+        let began_at = fleet::Usage::by_usage_clock(instance, 0, &findings).created_at;
+        self.put_finding(&instance.host, &Finding::new(FindingId::USAGE_END, began_at.micros(), now)).await
+    }
+
     pub(super) async fn note_usage_time(&mut self, host: &MachineId, id: FindingId, now: Timestamp) -> Result<()> {
         let skew = self.clock_skew();
         if skew.is_zero() {

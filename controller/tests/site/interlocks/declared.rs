@@ -61,7 +61,8 @@ async fn the_next_tenant_inherits_no_finding_of_an_instance() {
 #[tokio::test]
 async fn a_wipe_ends_what_the_former_tenant_has_left() {
     let site = ManagedSite::start(1, "Ready").await;
-    let instance = site.create_instance(1, &site.create_vpc().await).await;
+    site.acknowledge_all(1).await;
+    let instance = super::rent(&site, 1).await.remove(0);
     site.drop_instance(&instance).await;
     site.put_raw_finding(&host(1), "host.is_new", true).await;
     let before = stored_names(&site).await;

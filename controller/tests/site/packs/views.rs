@@ -171,7 +171,8 @@ async fn a_host_whose_boot_may_have_changed_is_evaluated_again() {
     let options = rules::LoadOptions { timeouts, ..Default::default() };
     let settings = RuleSettings { options, dir: Some(dir.path().to_owned()), ..rule_settings() };
     let packs = RulePacks::resume(site.store.clone(), dirty.clone(), settings, active);
-    assert!(packs.reload().await.unwrap().applied);
+    let files = controller::read_pack_dir(dir.path()).unwrap();
+    assert!(packs.apply(controller::Proposal { files, ..Default::default() }).await.unwrap().applied);
     let marked = tokio::time::timeout(Duration::from_secs(60), dirty.take()).await.unwrap();
     assert_eq!(Vec::from_iter(marked), [host(1)]);
 }

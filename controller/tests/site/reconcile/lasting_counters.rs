@@ -48,8 +48,7 @@ async fn reset(site: &ManagedSite, counter: &str) -> Result<(), OpError> {
 #[tokio::test]
 async fn the_manuals_rule_withholds_a_host_after_three_failed_validations_until_a_reset() {
     let page = fs::read_to_string(testbed::workspace().join("docs/site-rules.md")).unwrap();
-    let example =
-        page.split("```").find(|block| block.starts_with("rhai") && block.contains(".kept_for_good()")).unwrap();
+    let example = page.split("```").find(|block| block.starts_with("rhai") && block.contains(".kept_for(")).unwrap();
     let directory = tempfile::tempdir().unwrap();
     let pack = directory.path().join("rules");
     fs::create_dir(&pack).unwrap();

@@ -41,6 +41,8 @@ mod results;
 mod sensors;
 mod services;
 mod site_steps;
+mod step_requests;
+mod step_results;
 mod tenants;
 mod uefi_passwords;
 mod unanswered;

@@ -141,6 +141,24 @@ async fn a_leak_keeps_tenants_off_its_host_and_two_keep_them_off_the_rack() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_example_turns_a_whole_leaking_rack_off_rented_or_not() {
+    let mut watched = Watched::start().await;
+    super::site_steps::apply(&watched.site, super::site_steps::example("leak")).await;
+    watched.site.create_instance(1, &watched.site.create_vpc().await).await;
+    watched.site.put_in_use().await;
+    (1..=3).for_each(|n| watched.site.vendor_of(n).set_leak(true));
+    watched.until(["Leak RackLeak"; 3]).await;
+    let site = &watched.site;
+    let running = site.reconcile(controller::ReconcileSettings {
+        site: rules::Site { sensors: true, ..bare_site() },
+        interlocks: fleet::InterlockSettings::default(),
+        ..crate::support::settings()
+    });
+    eventually("all hosts to be off", async || site.list_hosts().await.iter().all(|host| host.power == "off")).await;
+    running.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_rented_host_that_leaks_needs_attention_at_once() {
     let mut watched = Watched::start().await;
     watched.site.create_instance(1, &watched.site.create_vpc().await).await;

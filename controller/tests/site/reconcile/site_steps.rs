@@ -22,14 +22,14 @@ use crate::{
 const DAY: Duration = Duration::from_secs(86_400);
 
 /// Returns an example with its tests, for the tenant of the test's site.
-fn example(name: &str) -> Vec<PackFile> {
+pub(super) fn example(name: &str) -> Vec<PackFile> {
     let files = read_pack_dir(&testbed::workspace().join("rules/examples").join(name)).unwrap();
     let for_tenant = |file: PackFile| PackFile { text: file.text.replace("acme", TENANT), ..file };
     files.into_iter().map(for_tenant).collect()
 }
 
 /// Returns the rules of an example with one text replaced.
-fn edited(name: &str, old: &str, new: &str) -> Vec<PackFile> {
+pub(super) fn edited(name: &str, old: &str, new: &str) -> Vec<PackFile> {
     let mut files = example(name);
     files.retain(|file| file.path.ends_with(".rhai"));
     assert!(files[0].text.contains(old));
@@ -37,12 +37,17 @@ fn edited(name: &str, old: &str, new: &str) -> Vec<PackFile> {
     files
 }
 
-async fn apply(site: &ManagedSite, files: Vec<PackFile>) {
+/// Returns a site's directory with these lines.
+pub(super) fn own_rules(text: &str) -> Vec<PackFile> {
+    vec![PackFile { path: "own.rhai".into(), text: format!("extends(\"0.7.0\");\n{text}") }]
+}
+
+pub(super) async fn apply(site: &ManagedSite, files: Vec<PackFile>) {
     let verdict = site.packs.apply(Proposal { files, force: true, ..Proposal::default() }).await.unwrap();
     assert!(verdict.applied, "{verdict:?}");
 }
 
-async fn site_with(files: Vec<PackFile>) -> ManagedSite {
+pub(super) async fn site_with(files: Vec<PackFile>) -> ManagedSite {
     let site = ManagedSite::start(2, "Ready").await;
     site.acknowledge_all(1).await;
     site.acknowledge_all(2).await;
@@ -51,20 +56,20 @@ async fn site_with(files: Vec<PackFile>) -> ManagedSite {
 }
 
 /// Evaluates the first host often enough for its steps to begin, order or pass, and returns why it waits.
-async fn reason(site: &ManagedSite) -> String {
+pub(super) async fn reason(site: &ManagedSite) -> String {
     for _ in 0..4 {
         settle(site, 1).await;
     }
     site.explain(1).await.reason
 }
 
-async fn assert_waits(site: &ManagedSite, words: &str) {
+pub(super) async fn assert_waits(site: &ManagedSite, words: &str) {
     let reason = reason(site).await;
     assert!(reason.contains(words), "{}: {reason}", site.state(1).await);
 }
 
 /// Returns the open work orders, each with its arguments.
-async fn orders(site: &ManagedSite) -> Vec<String> {
+pub(super) async fn orders(site: &ManagedSite) -> Vec<String> {
     let listed = site.operators.list_work(Request::new(site::ListWorkRequest::default())).await.unwrap().into_inner();
     let in_words = |order: site::WorkOrder| {
         let mut arguments = Vec::from_iter(order.arguments.into_iter().map(|(name, given)| match given.value {
@@ -77,24 +82,24 @@ async fn orders(site: &ManagedSite) -> Vec<String> {
     listed.orders.into_iter().map(in_words).collect()
 }
 
-async fn take_order(site: &ManagedSite) {
+pub(super) async fn take_order(site: &ManagedSite) {
     let order = site.record(1).await.work[0].id.to_string();
     let take = site::TakeWorkRequest { order, holder: "service".into(), lease_seconds: 0 };
     site.operators.take_work(Request::new(take)).await.unwrap();
 }
 
-async fn finish(site: &ManagedSite, order: &str) {
+pub(super) async fn finish(site: &ManagedSite, order: &str) {
     site.event("work_done", &[("action", order)]).await.unwrap();
 }
 
-async fn label(site: &ManagedSite, key: &str, value: &str) {
+pub(super) async fn label(site: &ManagedSite, key: &str, value: &str) {
     let set = [(key.to_owned(), value.to_owned())].into();
     let request = site::LabelHostRequest { host: "host-1".into(), set, ..Default::default() };
     site.operators.label_host(Request::new(request)).await.unwrap();
 }
 
 /// Fails the first host with its counters, as the end of a validation would.
-async fn fail_validation(site: &ManagedSite) {
+pub(super) async fn fail_validation(site: &ManagedSite) {
     let now = Timestamp::now();
     let failure = Some(FailureRecord { cause: "MachineValidation".to_owned(), dpu: None, at: now });
     let counters = site.record(1).await.life.counters;
@@ -249,8 +254,6 @@ async fn a_failure_opens_one_ticket() {
 #[tokio::test]
 async fn a_failed_validation_is_repeated_twice() {
     let site = site_with(example("repeat_validation")).await;
-    let validating =
-        || ReconcileSettings { site: rules::Site { machine_validation: true, ..bare_site() }, ..settings() };
     let mut states = Vec::new();
     for _ in 0..3 {
         fail_validation(&site).await;
@@ -260,19 +263,101 @@ async fn a_failed_validation_is_repeated_twice() {
     assert_eq!(states, ["Validation/MachineValidating", "Validation/MachineValidating", "Failed"]);
 }
 
+/// Says that a step with a period has run on host `n` so long ago.
+async fn set_last_run(site: &ManagedSite, n: usize, step: &str, ago: Duration) {
+    let runs = serde_json::json!({ format!("step.{step}.ran"): Timestamp::now().before(ago).micros() });
+    site.put_raw_finding(&host(n), "steps.last_runs", runs.to_string()).await;
+}
+
+fn validating() -> ReconcileSettings {
+    ReconcileSettings { site: rules::Site { machine_validation: true, ..bare_site() }, ..settings() }
+}
+
 #[tokio::test]
-async fn idle_hosts_take_turns_for_their_monthly_validation() {
-    let site = site_with(example("monthly_validation")).await;
-    let validating =
-        || ReconcileSettings { site: rules::Site { machine_validation: true, ..bare_site() }, ..settings() };
-    site.put_in_state_at(&host(1), "Ready", Timestamp::now().before(29 * DAY)).await;
+async fn idle_hosts_take_turns_for_their_monthly_validation_whichever_facts_the_step_reads() {
+    let site = site_with(edited("monthly_validation", ".every(", ".when(|h| h.hardware.gpus == 0).every(")).await;
+    set_last_run(&site, 1, "monthly_validation", 29 * DAY).await;
     assert_waits(&site, "Nothing is requested").await;
     for n in [1, 2] {
-        site.put_in_state_at(&host(n), "Ready", Timestamp::now().before(31 * DAY)).await;
+        set_last_run(&site, n, "monthly_validation", 31 * DAY).await;
         settle_with(&site, n, validating()).await;
     }
     assert_eq!([site.state(1).await, site.state(2).await], ["Validation/MachineValidating", "Ready"]);
     site.create_instance(2, &site.create_vpc().await).await;
+}
+
+#[tokio::test]
+async fn a_period_begins_with_the_last_run_and_outlasts_other_work() {
+    let site = site_with(example("monthly_validation")).await;
+    settle_with(&site, 1, validating()).await;
+    assert_eq!(site.state(1).await, "Ready");
+
+    set_last_run(&site, 1, "monthly_validation", 31 * DAY).await;
+    site.put_in_state(&host(1), "Ready").await;
+    settle_with(&site, 1, validating()).await;
+    assert_eq!(site.state(1).await, "Validation/MachineValidating");
+
+    site.put_in_state_at(&host(1), "Ready", Timestamp::now().before(31 * DAY)).await;
+    settle_with(&site, 1, validating()).await;
+    assert_eq!(site.state(1).await, "Ready");
+}
+
+#[tokio::test]
+async fn a_cordoned_host_is_left_alone_by_a_step_with_a_period() {
+    let site = site_with(example("monthly_validation")).await;
+    site.put_alert("Maintenance", "PreventAllocations").await.unwrap();
+    set_last_run(&site, 1, "monthly_validation", 31 * DAY).await;
+    settle_with(&site, 1, validating()).await;
+    assert_eq!(site.state(1).await, "Ready");
+    assert!(site.record(1).await.life.outcome.reason.contains("the host is cordoned"));
+}
+
+#[tokio::test]
+async fn a_counter_forgets_each_count_after_its_time() {
+    let text = r#"counter("failures").kept_for(days(30));
+        site_step("count").at("on_failure").count("failures");
+        withhold("It has failed twice", |h| h.counter("failures") >= 2);"#;
+    let site = site_with(own_rules(text)).await;
+    for _ in 0..2 {
+        fail_validation(&site).await;
+        reason(&site).await;
+        let mut counters = site.record(1).await.life.counters;
+        counters.remove("step.count");
+        let back = Transition { to: "Ready".into(), counters, ..Default::default() };
+        site.go(&host(1), back, Timestamp::now()).await;
+    }
+    reason(&site).await;
+    assert!(site.list_hosts().await[0].withheld.contains("It has failed twice"));
+
+    let times = [31 * DAY, 29 * DAY].map(|ago| Timestamp::now().before(ago).micros());
+    site.put_raw_finding(&host(1), "steps.count_times", serde_json::json!({ "failures": times }).to_string()).await;
+    reason(&site).await;
+    assert_eq!(site.record(1).await.life.counters.get("failures"), Some(&1));
+    assert_eq!(site.list_hosts().await[0].withheld, "");
+}
+
+#[tokio::test]
+async fn only_a_tenant_who_has_had_the_host_counts_as_its_last() {
+    let mut files = example("approval");
+    let text = format!(r#"alert("Used", [], "It was used").when(|h| h.tenancy.last_tenant == "{TENANT}");"#);
+    files.push(PackFile { path: "used.rhai".into(), text });
+    let site = site_with(files).await;
+    let vpc = site.create_vpc().await;
+    for (n, is_approved) in [(1, false), (2, true)] {
+        let instance = site.create_instance(n, &vpc).await;
+        for _ in 0..3 {
+            settle(&site, n).await;
+        }
+        if is_approved {
+            site.event_of(n, "work_done", &[("action", "site.approve")]).await.unwrap();
+            reach(&site, n, "Assigned/Ready", settings).await;
+        }
+        site.release(&instance).await.unwrap();
+        reach(&site, n, "WaitingForCleanup/HostCleanup", settings).await;
+        site.put_raw_finding(&host(n), "host.cleaning_due", false).await;
+        site.put_in_state(&host(n), "Ready").await;
+        assert_eq!(site.list_hosts().await[n - 1].alerts.contains(&"Used".to_owned()), is_approved);
+    }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -331,7 +416,7 @@ async fn an_update_waits_for_its_tenants_window_and_a_restart_does_not() {
 }
 
 #[tokio::test]
-async fn a_tenants_disks_are_kept_until_the_limit() {
+async fn a_tenants_disks_are_kept() {
     let site = site_with(example("keep_disks")).await;
     let instance = rent(&site, 1).await.remove(0);
     site.release(&instance).await.unwrap();
@@ -339,15 +424,22 @@ async fn a_tenants_disks_are_kept_until_the_limit() {
     assert_waits(&site, "are kept for a day").await;
     assert!(site.record(1).await.instance.is_none());
     assert_eq!(orders(&site).await, [""; 0]);
+}
 
-    apply(&site, edited("keep_disks", "days(1)", "seconds(1)")).await;
+#[tokio::test]
+async fn kept_disks_are_wiped_at_the_limit() {
+    let site = site_with(edited("keep_disks", "days(1)", "seconds(1)")).await;
+    let instance = rent(&site, 1).await.remove(0);
+    site.release(&instance).await.unwrap();
+    reach(&site, 1, "Assigned/WaitingForNetworkReconfig", settings).await;
+    site.acknowledge_all(1).await;
     let running = site.reconcile(settings());
     eventually("the wipe", async || site.state(1).await == "WaitingForCleanup/HostCleanup").await;
     running.stop().await;
 }
 
 #[tokio::test]
-async fn all_eight_examples_are_short_and_apply_together() {
+async fn all_examples_are_short_and_apply_together() {
     let mut all = Vec::new();
     for entry in std::fs::read_dir(testbed::workspace().join("rules/examples")).unwrap() {
         let files = example(entry.unwrap().file_name().to_str().unwrap());
@@ -355,7 +447,7 @@ async fn all_eight_examples_are_short_and_apply_together() {
         assert!(rules.len() == 1 && rules[0].text.lines().count() <= 10 && tests.len() == 1, "{files:?}");
         all.extend(files);
     }
-    assert_eq!(all.len(), 16);
+    assert_eq!(all.len(), 20);
     let site = site_with(all).await;
     site.create_instance(1, &site.create_vpc().await).await;
     assert_waits(&site, "step `approval`").await;

@@ -6,6 +6,9 @@ cases:
   - name: an approved tenant gets the host
     done: [site.approve]
     expect: { step: none }
+  - name: a refused tenant does not
+    refused: [site.approve]
+    expect: { step: approval, does: [], alerts: [StepRefused] }
   - name: an approval that is late raises an alert, and does not pass
     waited: 14400
     expect: { step: approval, alerts: [StepOverdue] }

@@ -6,6 +6,9 @@ cases:
   - name: it is offered afterwards
     done: [site.burn_in]
     expect: { offered: true }
+  - name: a host fails with its burn-in
+    refused: [site.burn_in]
+    expect: { go: Failed, failure: StepRefused, offered: false }
   - name: a host without the label is offered at once
     facts: { host.labels: [] }
     expect: { offered: true }

@@ -22,17 +22,18 @@ area! {
         [DiscoveryImage]
             /// A run newer than the state has finished.
             completed: bool,
-            /// That run found a fault.
+            /// The last run found a fault. While the host is being validated, this and the results below are those of the
+            /// run in its state. At all other times they stay until the next run.
             failed: bool,
             /// The test that runs in a run newer than the state; empty for none.
             running: String,
             /// The time limits of that run's tests together, in seconds.
             planned_time: i64,
-            /// Its tests that have found a fault in the hardware.
+            /// The tests of the last run that have found a fault in the hardware.
             failed_tests: i64,
             /// Its tests that have not done their work, as when the host restarted.
             errors: i64,
-            /// The largest share of a drive's rated life that is used, in percent.
+            /// The largest share of a drive's rated life that the last run has found used, in percent.
             max_disk_wear: i64,
             /// Memory errors that were corrected during its tests.
             corrected_memory_errors: i64,

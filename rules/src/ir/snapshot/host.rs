@@ -1,5 +1,7 @@
 //! The host itself: reports of the host and its discovery image, and the site's records.
 
+use std::collections::BTreeMap;
+
 use crate::ir::snapshot::{
     area::{area, words},
     reported::Reported,
@@ -43,6 +45,15 @@ area! {
             came_on: bool,
             /// Its BMC shows the host as off, although the controller has not turned it off.
             went_off: bool,
+            /// It has been on offer to tenants, or was taken over from another system. A host that is still being set up or
+            /// accepted has not.
+            was_offered: bool,
+            /// At the place `when_stuck`, why the host stays in its state. It is empty in all other decisions.
+            stuck_reason: String,
+            /// The site's work orders that were refused in the host's present state.
+            refused_orders: Vec<String>,
+            /// The site's steps that an operator has just passed for it, until the rules have noted that.
+            passed_steps: Vec<String>,
         [Site]
             /// Managed SuperNICs are part of the host.
             supernics_managed: bool,
@@ -105,6 +116,8 @@ area! {
         taken_site_orders: Vec<String>,
         /// When the lease ends under which a service has taken an order of the site that was then withdrawn.
         withdrawn_lease_until: Option<Micros>,
+        /// The reason of each refused order, by its name.
+        refusal_reasons: BTreeMap<String, String>,
     }
     derived {
         [DiscoveryImage]
@@ -135,6 +148,19 @@ area! {
             boot_request_age: Age(optional) = age(s.now, s.host.boot_requested_at) => Age of boot_requested_at,
             /// Time since the last report of the hardware monitor that has been silent longest.
             monitor_age: Age(optional) = age(s.now, s.host.monitored_at) => Age of monitored_at,
+    }
+}
+
+impl Host {
+    /// Returns what stands in an alert's message for the reason why this order was refused.
+    pub(crate) fn refusal_mark(order: &str) -> String {
+        format!("{{refusal of {order}}}")
+    }
+
+    /// Returns an alert's message with the reason in place of each [`Self::refusal_mark`].
+    pub(crate) fn named_in(&self, message: String) -> String {
+        let reasons = self.refusal_reasons.iter();
+        reasons.fold(message, |message, (order, reason)| message.replace(&Self::refusal_mark(order), reason))
     }
 }
 

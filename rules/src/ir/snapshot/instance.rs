@@ -26,6 +26,8 @@ area! {
             reboot_requested: bool,
             /// Its deletion was requested.
             deletion_requested: bool,
+            /// A step of the site has refused the instance before its hand-over, which has requested its deletion.
+            refused: bool,
             /// A one-shot boot into custom iPXE was requested.
             custom_ipxe_requested: bool,
             /// The tenant's iPXE script or disk image has yet to be installed.

@@ -22,7 +22,7 @@ area! {
             host_reprovision_approved: bool,
             /// The firmware request comes from a rack.
             host_reprovision_by_rack: bool,
-            /// A requested update of the host or its DPUs waits, as the site's limit `max_concurrent_updates` is reached.
+            /// A requested update of the host or its DPUs waits, as the limit of the site or of the rack is reached.
             update_queued: bool,
             /// Run machine validation.
             machine_validation: bool,

@@ -18,8 +18,10 @@ area! {
             restarted: bool,
             /// What requests have agreed to, until the tenant has the host back. It is `nothing` after a release.
             consent: Consent,
-            /// The tenant who has released the host, until its disks are wiped. It is empty at all other times.
+            /// The tenant who has had the host and released it, until its disks are wiped. It is empty at all other times.
             former_tenant: String,
+            /// The last tenant who has had the host and released it, also after the wipe. It is empty if there was none.
+            last_tenant: String,
             /// The host has no instance, and may have booted its former tenant's disk because its DPU was down.
             former_system_may_run: bool,
     }

@@ -33,7 +33,7 @@ pub(super) fn check(rules: &Pack, any: &[AnyRule], diagnostics: &mut Diagnostics
             let message = "an arm for any state that always applies would stop every host";
             diagnostics.error("dead-arm", &arm.place, message, "add `.when(…)`");
         }
-        if rule.arms.is_empty() {
+        if rule.arms.is_empty() && !rule.marks_place {
             diagnostics.error(
                 "no-arms",
                 &rule.place,

@@ -110,6 +110,8 @@ pub(crate) enum VerbDecl {
     SiteSteps {
         place: Use,
         offers: Vec<Named<Use>>,
+        /// Only the steps that ask for one of the offers stand here.
+        only_requests: bool,
     },
     /// Replaced by an arm for each `withhold` line.
     Withholdings,
@@ -197,10 +199,16 @@ pub(crate) struct PlaceDecl {
     pub(crate) conditions: Vec<GuardDecl>,
     /// What a step has done counts until the host enters one of these states. Without any, it counts in one state.
     pub(crate) remembers_until: Vec<Use>,
+    /// A step that counts also begins anew when the host enters one of these states.
+    pub(crate) counts_again_after: Vec<Use>,
     /// A step that has passed begins anew once it has not applied for a while.
     pub(crate) repeats: bool,
     /// A tenant can get or use the host during a step, so its work order must not interrupt or destroy.
     pub(crate) is_shared_with_tenants: bool,
+    /// Hosts stay here for long, so a step can have `.every`.
+    pub(crate) is_periodic: bool,
+    /// Its steps run beside the host's own decision.
+    pub(crate) is_aside: bool,
     /// The facts that say nothing here, each with a hint.
     pub(crate) lacks: Vec<Named<String>>,
     pub(crate) example: BTreeMap<String, Argument>,
@@ -221,6 +229,9 @@ pub(crate) struct StepDecl {
     pub(crate) counts: Option<Use>,
     /// How often it asks, with the place of the verb.
     pub(crate) times: Option<(i64, Place)>,
+    /// Its period in seconds, with the place of the verb.
+    pub(crate) every: Option<(i64, Place)>,
+    pub(crate) may_interrupt: Option<Use>,
     pub(crate) passes_at_limit: bool,
     pub(crate) is_once: bool,
 }
@@ -271,12 +282,16 @@ pub(crate) struct Declarations {
     pub(crate) counters: Vec<Named<Vec<Use>>>,
     /// These are the numbers of the counters that are kept for good.
     pub(crate) lasting_counters: BTreeSet<usize>,
+    /// These counters forget each count after so many seconds.
+    pub(crate) counter_spans: Vec<Named<i64>>,
     /// Notes, with their values and the states between which they survive a move.
     pub(crate) notes: Vec<Named<(Vec<String>, Vec<Use>)>>,
     pub(crate) initial: Vec<Use>,
     pub(crate) no_sla_while: Option<GuardDecl>,
     pub(crate) pins: Vec<GuardDecl>,
     pub(crate) places: Vec<Named<PlaceDecl>>,
+    /// The `lacks` lines: each is a place or `withhold`, with a fact that says nothing there and its hint.
+    pub(crate) lacks: Vec<Named<Named<String>>>,
     /// The functions that a site's directory can call, and those that it can also replace.
     pub(crate) callable: Vec<Use>,
     pub(crate) replaceable: Vec<Use>,

@@ -176,6 +176,18 @@ fn kept(collector: &Collector, engine: &mut Engine) {
         }
         chain
     });
+    collector.on_with(engine, "kept_for", |to, ctx, chain: KeptChain, seconds: i64| {
+        if let KeptChain::Counter(number) = chain
+            && let Some(counter) = to.counters.get(number)
+        {
+            to.counter_spans.push(Named { name: counter.name.clone(), place: call_place(ctx), value: seconds });
+            to.lasting_counters.insert(number);
+        } else {
+            let message = "only a counter can be kept for a time";
+            to.diagnostics.error("misplaced-verb", &call_place(ctx), message, "use a counter, or `.kept_in(…)`");
+        }
+        chain
+    });
     let keep = |to: &Collector, ctx: &NativeCallContext, chain: KeptChain, paths: Dynamic| {
         let mut to = to.lock();
         let Some(paths) = texts(paths) else {

@@ -1,12 +1,14 @@
-//! Declares what a pack offers to sites: `place`, its marks `site_steps` and `withholdings`, `callable` and `replaceable`.
+//! Declares what a pack offers to sites: `place`, its marks `site_steps` and `withholdings`, `lacks`, `callable` and
+//! `replaceable`.
 
-use rhai::{Dynamic, Engine, EvalAltResult, FnPtr, ImmutableString, Map, NativeCallContext};
+use rhai::{Array, Dynamic, Engine, EvalAltResult, FnPtr, ImmutableString, Map, NativeCallContext};
 
 use super::{
     arms::argument,
     declarations::{Collector, Declarations, Named, PlaceDecl, Use, VerbDecl, call_place, guard, texts, used},
     states::Chain,
 };
+use crate::ir::site::ON_REFUSAL;
 
 /// The place of a chain.
 #[derive(Clone, Copy)]
@@ -18,6 +20,30 @@ impl Declarations {
             change(&mut place.value);
         }
         chain
+    }
+
+    /// Changes the mark of a place that ends the chain, with its offers and whether it is only for requests.
+    fn change_mark(
+        &mut self,
+        ctx: &NativeCallContext,
+        chain: Chain,
+        change: impl FnOnce(&mut Vec<Named<Use>>, &mut bool),
+    ) -> Chain {
+        let mut is_misplaced = false;
+        self.arm(ctx, chain, |arm| match &mut arm.verb {
+            VerbDecl::SiteSteps { offers, only_requests, .. } => change(offers, only_requests),
+            _ => is_misplaced = true,
+        });
+        if is_misplaced {
+            let message = format!("`{}` is for the mark of a place", ctx.fn_name());
+            self.diagnostics.error("misplaced-verb", &call_place(ctx), message, "put it after `site_steps`");
+        }
+        chain
+    }
+
+    fn add_offer(&mut self, ctx: &NativeCallContext, chain: Chain, what: &str, steps: &str) -> Chain {
+        let offer = Named { name: what.into(), place: call_place(ctx), value: used(ctx, steps) };
+        self.change_mark(ctx, chain, |offers, _| offers.push(offer))
     }
 
     /// Returns the names that a verb is given as a text or a list of texts.
@@ -52,9 +78,28 @@ fn places(collector: &Collector, engine: &mut Engine) {
         let states = to.names(ctx, states);
         to.change_place(chain, |place| place.remembers_until.extend(states))
     });
+    collector.on_with(engine, "counts_again_after", |to, ctx, chain: PlaceChain, states: Dynamic| {
+        let states = to.names(ctx, states);
+        to.change_place(chain, |place| place.counts_again_after.extend(states))
+    });
     collector.on(engine, "repeats", |to, _, chain: PlaceChain| to.change_place(chain, |place| place.repeats = true));
     collector.on(engine, "shared_with_tenants", |to, _, chain: PlaceChain| {
         to.change_place(chain, |place| place.is_shared_with_tenants = true)
+    });
+    collector
+        .on(engine, "periodic", |to, _, chain: PlaceChain| to.change_place(chain, |place| place.is_periodic = true));
+    collector.on(engine, "aside", |to, _, chain: PlaceChain| to.change_place(chain, |place| place.is_aside = true));
+    let to = collector.clone();
+    engine.register_fn("lacks", move |ctx: NativeCallContext, places: Array, facts: Array, hint: &str| {
+        let mut to = to.lock();
+        let facts = to.names(&ctx, facts.into());
+        for place in to.names(&ctx, places.into()) {
+            for fact in &facts {
+                let value = Named { name: fact.name.clone(), place: fact.place.clone(), value: hint.to_owned() };
+                to.reserve()?.lacks.push(Named { name: place.name.clone(), place: place.place.clone(), value });
+            }
+        }
+        Ok::<_, Box<EvalAltResult>>(())
     });
     let to = collector.clone();
     engine.register_fn("lacks", move |ctx: NativeCallContext, chain: PlaceChain, fact: &str, hint: &str| {
@@ -75,7 +120,11 @@ fn places(collector: &Collector, engine: &mut Engine) {
 fn marks(collector: &Collector, engine: &mut Engine) {
     let to = collector.clone();
     engine.register_fn("site_steps", move |ctx: NativeCallContext, chain: Chain, place: &str| {
-        to.lock().add_arm(&ctx, chain, VerbDecl::SiteSteps { place: used(&ctx, place), offers: Vec::new() })
+        to.lock().add_arm(
+            &ctx,
+            chain,
+            VerbDecl::SiteSteps { place: used(&ctx, place), offers: Vec::new(), only_requests: false },
+        )
     });
     let to = collector.clone();
     engine.register_fn("withholdings", move |ctx: NativeCallContext, chain: Chain| {
@@ -83,18 +132,13 @@ fn marks(collector: &Collector, engine: &mut Engine) {
     });
     let to = collector.clone();
     engine.register_fn("offers", move |ctx: NativeCallContext, chain: Chain, what: &str, steps: ImmutableString| {
-        let offer = Named { name: what.into(), place: call_place(&ctx), value: used(&ctx, &steps) };
-        let mut to = to.lock();
-        let mut is_misplaced = false;
-        to.arm(&ctx, chain, |arm| match &mut arm.verb {
-            VerbDecl::SiteSteps { offers, .. } => offers.push(offer),
-            _ => is_misplaced = true,
-        });
-        if is_misplaced {
-            let message = "`offers` is for the mark of a place";
-            to.diagnostics.error("misplaced-verb", &call_place(&ctx), message, "put it after `site_steps`");
-        }
-        chain
+        to.lock().add_offer(&ctx, chain, what, &steps)
+    });
+    collector.on_with(engine, "on_refusal", |to, ctx, chain: Chain, steps: ImmutableString| {
+        to.add_offer(ctx, chain, ON_REFUSAL, &steps)
+    });
+    collector.on(engine, "only_requests", |to, ctx, chain: Chain| {
+        to.change_mark(ctx, chain, |_, only_requests| *only_requests = true)
     });
 }
 

@@ -81,6 +81,12 @@ fn steps(collector: &Collector, engine: &mut Engine) {
     collector.on(engine, "passes_at_limit", |to, _, chain: StepChain| {
         to.change_step(chain, |step| step.passes_at_limit = true)
     });
+    collector.on_with(engine, "every", |to, ctx, chain: StepChain, seconds: i64| {
+        to.set_once(ctx, chain, |step| &mut step.every, (seconds, call_place(ctx)))
+    });
+    collector.on_with(engine, "may_interrupt", |to, ctx, chain: StepChain, why: ImmutableString| {
+        to.set_once(ctx, chain, |step| &mut step.may_interrupt, used(ctx, &why))
+    });
     collector.on(engine, "once", |to, _, chain: StepChain| to.change_step(chain, |step| step.is_once = true));
 }
 

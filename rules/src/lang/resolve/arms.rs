@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::{resolved::Calls, resolver::Resolver};
+use super::{resolved::Calls, resolver::Resolver, splice::Mark};
 use crate::{
     ir::{
         diagnostic::Place,
@@ -64,7 +64,9 @@ impl Resolver<'_> {
             self.check_modifiers(decl);
             let inserted = match &decl.verb {
                 VerbDecl::Steps(steps) => self.arms_of_steps(steps, blocks, rules, depth),
-                VerbDecl::SiteSteps { place, offers } => self.splice(place, offers, blocks, rules),
+                VerbDecl::SiteSteps { place, offers, only_requests } => {
+                    self.splice(&Mark { place, offers, only_requests: *only_requests }, blocks, rules)
+                }
                 VerbDecl::Withholdings => self.withholding_arms(),
                 _ => {
                     arms.extend(self.arm(decl, rules));

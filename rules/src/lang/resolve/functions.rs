@@ -18,20 +18,26 @@ use crate::{
 };
 
 /// Released packs were free to give these names to functions, and guards cannot call these verbs.
-const LATER_VERBS: [&str; 25] = [
+const LATER_VERBS: [&str; 31] = [
     "asks_for",
     "at",
     "based_on",
     "callable",
+    "counts_again_after",
     "enforces_reservations",
+    "every",
     "example",
     "extends",
+    "kept_for",
     "lacks",
     "offers",
+    "on_refusal",
     "once",
+    "only_requests",
     "orders",
     "passes_at_limit",
     "passes_when",
+    "periodic",
     "pins_firmware",
     "place",
     "purpose",

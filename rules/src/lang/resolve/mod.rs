@@ -5,6 +5,7 @@ mod calls;
 mod functions;
 mod guards;
 mod invariants;
+mod lacking;
 mod modifiers;
 mod prefixes;
 mod purposes;
@@ -82,7 +83,7 @@ pub(crate) fn resolve(input: Input, options: &LoadOptions, diagnostics: &mut Dia
     };
 
     let mut reports = resolver.build_reports(&declarations.reports);
-    resolver.add_site_alerts(&declarations, &mut reports);
+    let alerts = resolver.add_site_alerts(&declarations, &mut reports);
     let reports = Arc::new(reports);
     resolver.reports = Some(reports.clone());
     let Guards { gates, invariants, read: guarding } = resolver.guards(&declarations);
@@ -117,7 +118,7 @@ pub(crate) fn resolve(input: Input, options: &LoadOptions, diagnostics: &mut Dia
         impacts: declarations.impacts.clone(),
         timeouts: resolver.names.timeouts.clone(),
         limits: resolver.names.limits.clone(),
-        site: SiteParts::default(),
+        site: SiteParts { alerts, ..SiteParts::default() },
         based_on: resolver.based_on(&declarations),
         enforces_reservations: resolver.enforces_reservations(&declarations),
     };
@@ -219,7 +220,8 @@ impl Resolver<'_> {
             let within = self.prefixes(&decl.within);
             let except = self.prefixes(&decl.except);
             let arms = self.arms(block, blocks, rules);
-            any.push(AnyRule { place: block.place.clone(), within, except, arms });
+            let marks_place = block.arms.iter().any(|arm| matches!(arm.verb, VerbDecl::SiteSteps { .. }));
+            any.push(AnyRule { place: block.place.clone(), within, except, arms, marks_place });
         }
         any
     }

@@ -1,10 +1,14 @@
 //! Refuses modifiers that have no effect on their arm: ignoring them would mislead readers of the rule.
 
-use super::resolver::Resolver;
+use super::{
+    resolved::{Step, Work},
+    resolver::Resolver,
+};
 use crate::{
     ir::{
         diagnostic::Place,
         pack::{Arm, Verb},
+        site::OfStep,
     },
     lang::declare::{ArmDecl, Block, BlockKind, VerbDecl},
 };
@@ -112,7 +116,9 @@ impl Resolver<'_> {
             let message = "`host_go` is for `dpu_state`: here every arm moves the host";
             self.diagnostics.error("misplaced-verb", &arm.place, message, "write `go`");
         }
-        if arm.step.is_some() && own.is_none_or(|state| state.of_dpu) {
+        let needs_no_state = |step: &Step| step.is_aside || matches!(step.work, Work::Asks { .. });
+        let holds_host = |tag: &OfStep| !self.steps.iter().any(|step| step.name == tag.name && needs_no_state(step));
+        if arm.step.as_ref().is_some_and(holds_host) && own.is_none_or(|state| state.of_dpu) {
             let message = "the place of this step is marked outside the states of the host";
             self.diagnostics.error("misplaced-verb", &arm.place, message, "put `site_steps` into a `state`");
         }

@@ -21,6 +21,14 @@ pub(crate) struct Step {
     /// It holds for the hosts that the step is for.
     pub(super) applies: Guard,
     pub(super) repeats: bool,
+    /// It runs beside the host's own decision, and holds nothing up.
+    pub(super) is_aside: bool,
+    /// It runs again when so many seconds have passed since its last run.
+    pub(super) every: Option<i64>,
+    /// Why what it asks for may interrupt a tenant.
+    pub(super) may_interrupt: Option<Arc<str>>,
+    /// None of its conditions reads a value that the site's settings can change.
+    pub(super) is_lintable: bool,
     pub(super) work: Work,
 }
 

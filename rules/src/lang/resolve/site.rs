@@ -2,14 +2,20 @@
 
 use std::{collections::BTreeSet, sync::Arc};
 
-use super::{resolved::Step, resolver::Resolver, steps::offers_at};
+use super::{
+    lacking::{Lacking, WITHHOLD},
+    resolved::Step,
+    resolver::Resolver,
+    steps::offers_at,
+};
 use crate::{
     ir::{
         diagnostic::{Diagnostics, did_you_mean},
         guard::Guard,
         health::{Part, Reports, Source},
         pack::Pack,
-        site::{SITE_ORDERS, STEP_OVERDUE, is_layered},
+        site::{SITE_ORDERS, STEP_OVERDUE, STEP_REFUSED, is_layered},
+        snapshot::HealthAlert,
     },
     lang::declare::{Declarations, Named, VerbDecl},
 };
@@ -23,7 +29,8 @@ const CONTROLLER_TIMEOUT: &str = "bmc_poll_interval";
 pub(super) fn declare_probes(declarations: &mut Declarations) {
     let of_alerts = declarations.site_alerts.iter().map(|line| (line.alert.alert.id.as_str(), &line.alert.place));
     let of_steps = declarations.site_steps.first().map(|step| (STEP_OVERDUE, &step.place));
-    for (probe, place) in of_alerts.chain(of_steps) {
+    let ordering = declarations.site_steps.iter().find(|step| step.value.order.is_some());
+    for (probe, place) in of_alerts.chain(of_steps).chain(ordering.map(|step| (STEP_REFUSED, &step.place))) {
         if declarations.probes.iter().all(|known| *known.name != *probe) {
             declarations.probes.push(Named { name: probe.into(), place: place.clone(), value: () });
         }
@@ -55,19 +62,24 @@ impl Resolver<'_> {
                 self.block_of_steps(&offer.value, &declarations.blocks).into_iter().flat_map(|block| &block.arms);
             rules.site.offered_notes.extend(arms.flat_map(|arm| &arm.notes).map(|note| note.name.clone()));
         }
-        self.resolve_withholdings(declarations);
+        self.check_lacks_lines(declarations);
+        self.resolve_withholdings(declarations, rules);
+        for span in &declarations.counter_spans {
+            self.check_time(&span.place, span.value, "a counter keeps a count for");
+            rules.site.counter_spans.insert(span.name.clone(), span.value);
+        }
         self.steps = self.site_steps(declarations, rules).into();
 
-        let overdue_alerts: Vec<Part> = self.steps.iter().filter_map(Step::overdue_alert).collect();
-        if !overdue_alerts.is_empty()
+        let alerts: Vec<Part> = self.steps.iter().flat_map(Step::alerts).collect();
+        if !alerts.is_empty()
             && let Some(judged_by) = rules.views.judged_by
             && let Some(report) = Arc::make_mut(&mut rules.reports).reports.get_mut(judged_by)
         {
-            report.parts.extend(overdue_alerts);
+            report.parts.extend(alerts);
         }
     }
 
-    fn resolve_withholdings(&mut self, declarations: &Declarations) {
+    fn resolve_withholdings(&mut self, declarations: &Declarations, rules: &mut Pack) {
         let mut arms = declarations.blocks.iter().flat_map(|block| &block.arms);
         let is_marked = arms.any(|arm| matches!(arm.verb, VerbDecl::Withholdings));
         for line in &declarations.withholdings {
@@ -82,6 +94,8 @@ impl Resolver<'_> {
             }
             let reason = self.reason(&line.name, &line.place);
             if let Some(guard) = self.host_guard(&line.value) {
+                self.check_facts(&guard.expr, &guard.place, &Lacking::at(WITHHOLD, declarations));
+                rules.site.withholdings.push((reason.clone(), guard.clone()));
                 // The arms before it can settle what the line asks, which its author cannot know.
                 self.withholdings.push((reason, Guard { lintable: false, ..guard }));
             }
@@ -120,8 +134,13 @@ impl Resolver<'_> {
         }
     }
 
-    /// Adds the site's alerts to the report by which hosts are judged.
-    pub(super) fn add_site_alerts(&mut self, declarations: &Declarations, reports: &mut Reports) {
+    /// Adds the site's alerts to the report by which hosts are judged, and returns them.
+    pub(super) fn add_site_alerts(
+        &mut self,
+        declarations: &Declarations,
+        reports: &mut Reports,
+    ) -> Vec<(HealthAlert, Guard)> {
+        let mut added = Vec::new();
         let judged_by = declarations.judged_by.first().and_then(|report| self.names.reports.get(&report.name)).copied();
         for line in &declarations.site_alerts {
             let place = &line.alert.place;
@@ -138,6 +157,7 @@ impl Resolver<'_> {
                 self.diagnostics.error("type", &when.place, message, hint);
                 continue;
             }
+            added.push((alert.clone(), when.clone()));
             match judged_by.and_then(|(number, _)| reports.reports.get_mut(number)) {
                 Some(report) => report.parts.push(Part::raising(Source::Alert(alert), when)),
                 None => {
@@ -146,6 +166,7 @@ impl Resolver<'_> {
                 }
             }
         }
+        added
     }
 
     /// Reports a replacement of something that a shipped gate or invariant reads, and a value that has no effect.

@@ -1,26 +1,28 @@
 //! Resolves a site's steps, and checks each against its place. [`super::splice`] turns them into arms.
 
 use super::{
+    lacking::Lacking,
     resolved::{Calls, Step, Waiting, Work},
     resolver::Resolver,
 };
 use crate::{
     ir::{
-        diagnostic::{Place, did_you_mean},
+        diagnostic::{Diagnostic, Place, did_you_mean},
         duration::with_units,
         expr::Expr,
         guard::{Guard, Polarity},
         operators::Op,
         pack::{Pack, Retained},
         signature::Impact,
-        site::{ONCE, SITE_ORDERS, STEP_RECORDS, SiteStep},
+        site::{ON_REFUSAL, ONCE, SITE_ORDERS, STEP_RECORDS, SiteStep},
+        snapshot::State,
     },
     lang::declare::{Block, Declarations, Named, PlaceDecl, StepDecl, Use, VerbDecl},
 };
 
 /// The longest name of a step, in bytes.
 const MAX_NAME: usize = 64;
-/// The longest time limit of a step, in days.
+/// The longest time that a step or a counter can have, in days.
 const MAX_DAYS: i64 = 3_650;
 /// How often a step can ask for something.
 const MAX_TIMES: i64 = 100;
@@ -28,7 +30,7 @@ const MAX_TIMES: i64 = 100;
 /// Returns the offers of all marks of a place.
 pub(super) fn offers_at<'d>(blocks: &'d [Block], name: &'d str) -> impl Iterator<Item = &'d Named<Use>> {
     blocks.iter().flat_map(|block| &block.arms).flat_map(move |arm| match &arm.verb {
-        VerbDecl::SiteSteps { place, offers } if *place.name == *name => offers.as_slice(),
+        VerbDecl::SiteSteps { place, offers, .. } if *place.name == *name => offers.as_slice(),
         _ => &[],
     })
 }
@@ -43,11 +45,16 @@ impl Resolver<'_> {
         let mut steps = Vec::new();
         for decl in &declarations.site_steps {
             let Some(at) = self.place_of(decl, &declarations.places) else { continue };
-            let Some(step) = self.step(decl, at, &declarations.blocks, rules) else { continue };
+            let Some(step) = self.step(decl, at, declarations, rules) else { continue };
+            rules.site.remarks.extend(remark_on_elapsed_time(&step));
+            let mut until = Vec::from_iter(&at.value.remembers_until);
+            if matches!(step.work, Work::Counts(_)) {
+                until.extend(&at.value.counts_again_after);
+            }
             rules.counters.push(Retained {
                 name: step.record.clone(),
                 within: Vec::new(),
-                until: at.value.remembers_until.iter().map(|state| state.name.clone()).collect(),
+                until: until.iter().map(|state| state.name.clone()).collect(),
                 for_good: decl.value.is_once,
             });
             rules.site.steps.push(described(&step, &decl.value));
@@ -58,6 +65,7 @@ impl Resolver<'_> {
 
     fn check_place(&mut self, place: &Named<PlaceDecl>, blocks: &[Block]) {
         self.prefixes(&place.value.remembers_until);
+        self.prefixes(&place.value.counts_again_after);
         for condition in &place.value.conditions {
             self.host_guard(condition);
         }
@@ -88,42 +96,96 @@ impl Resolver<'_> {
         found
     }
 
-    fn step(&mut self, decl: &Named<StepDecl>, at: &Named<PlaceDecl>, blocks: &[Block], rules: &Pack) -> Option<Step> {
+    fn step(
+        &mut self,
+        decl: &Named<StepDecl>,
+        at: &Named<PlaceDecl>,
+        declarations: &Declarations,
+        rules: &Pack,
+    ) -> Option<Step> {
+        let lacking = &Lacking::at(&at.name, declarations);
         let is_plain = |letter: char| letter.is_ascii_alphanumeric() || ['_', '-'].contains(&letter);
         if decl.name.is_empty() || decl.name.len() > MAX_NAME || !decl.name.chars().all(is_plain) {
             let hint = format!("write up to {MAX_NAME} letters, digits, `_` and `-`");
             self.diagnostics.error("step", &decl.place, "this is not a name for a step", hint);
         }
-        let applies = self.applies(decl, at);
+        self.check_period(decl, at, &declarations.places);
+        if let Some(why) = &decl.value.may_interrupt {
+            self.reason(&why.name, &why.place);
+            if decl.value.asks_for.is_none() {
+                self.diagnostics.error("misplaced-verb", &why.place, "`may_interrupt` is for `asks_for`", "remove it");
+            }
+        }
+        let applies = self.applies(decl, at, lacking);
         let work = match (&decl.value.counts, &decl.value.asks_for) {
             (Some(counter), _) => self.counting(decl, counter, rules),
-            (None, Some(what)) => self.asking(decl, what, &at.name, blocks),
-            (None, None) => self.waiting(decl, at, rules).map(Work::Waits),
+            (None, Some(what)) => self.asking(decl, what, &at.name, &declarations.blocks),
+            (None, None) => self.waiting(decl, at, lacking, rules).map(Work::Waits),
         };
+        let (applies, is_lintable) = applies?;
         let suffix = if decl.value.is_once { ONCE } else { "" };
         Some(Step {
             name: decl.name.clone(),
             place: decl.place.clone(),
             at: at.name.clone(),
             record: format!("{STEP_RECORDS}{}{suffix}", decl.name).into(),
-            applies: applies?,
+            applies,
+            every: decl.value.every.as_ref().map(|(seconds, _)| *seconds),
+            may_interrupt: decl.value.may_interrupt.as_ref().map(|why| why.name.clone()),
+            is_lintable,
+            is_aside: at.value.is_aside,
             repeats: at.value.repeats && !decl.value.is_once,
             work: work?,
         })
     }
 
-    /// Joins the conditions of the place and the step. A step whose `passes_when` holds has nothing to do, unless it
-    /// has to remember that.
-    fn applies(&mut self, decl: &Named<StepDecl>, at: &Named<PlaceDecl>) -> Option<Guard> {
+    fn check_period(&mut self, decl: &Named<StepDecl>, at: &Named<PlaceDecl>, places: &[Named<PlaceDecl>]) {
+        let step = &decl.value;
+        let Some((seconds, place)) = &step.every else { return };
+        self.check_time(place, *seconds, "the period of a step is");
+        if !at.value.is_periodic {
+            let periodic =
+                Vec::from_iter(places.iter().filter(|other| other.value.is_periodic).map(|other| &*other.name));
+            let hint = if periodic.is_empty() {
+                "`sitectl rules upgrade DIR` moves the rules to a release that has `.every`".to_owned()
+            } else {
+                format!("`.every` is for {}; elsewhere, read a counter with `.kept_for(…)`", periodic.join(" and "))
+            };
+            self.diagnostics.error("step", place, format!("a step at `{}` has no period", at.name), hint);
+        } else if step.is_once || step.times.is_some() || step.passes_when.is_some() {
+            let message = "a step with `.every` has no `.once`, `.times` or `.passes_when`";
+            self.diagnostics.error("step", place, message, "remove one of them");
+        }
+    }
+
+    /// Reports a time without a unit, or out of range. The message begins with `subject`.
+    pub(super) fn check_time(&mut self, place: &Place, seconds: i64, subject: &str) {
+        self.check_unit(place, seconds);
+        if !(1..=MAX_DAYS * 86_400).contains(&seconds) {
+            let message = format!("{subject} between a second and {MAX_DAYS} days");
+            self.diagnostics.error("limit", place, message, "write a time such as `hours(4)`");
+        }
+    }
+
+    /// Joins the conditions of the place and the step, and says whether all of them are lintable. A step whose
+    /// `passes_when` holds has nothing to do, unless it has to remember that.
+    fn applies(
+        &mut self,
+        decl: &Named<StepDecl>,
+        at: &Named<PlaceDecl>,
+        lacking: &Lacking<'_>,
+    ) -> Option<(Guard, bool)> {
         let of_place = at.value.conditions.iter().map(|guard| (guard, Polarity::When));
         let own = decl.value.conditions.iter().map(|(guard, polarity)| (guard, *polarity));
         let passes_when = if decl.value.is_once { None } else { decl.value.passes_when.as_ref() };
         let has_not_passed = passes_when.map(|guard| (guard, Polarity::Unless));
         let mut conditions = Vec::new();
         let mut texts = Vec::new();
+        let mut is_lintable = true;
         for (guard, polarity) in of_place.chain(own).chain(has_not_passed) {
             let guard = self.host_guard(guard)?;
-            self.check_facts(&guard.expr, &guard.place, at);
+            self.check_facts(&guard.expr, &guard.place, lacking);
+            is_lintable &= guard.lintable;
             conditions.push(guard.condition(polarity));
             texts.push(format!("{} {}", if polarity == Polarity::When { "when" } else { "unless" }, guard.text));
         }
@@ -132,18 +194,7 @@ impl Resolver<'_> {
             1 => conditions.remove(0),
             _ => Expr::apply(Op::And, conditions),
         };
-        Some(Guard::made(&decl.place, texts.join(", "), all))
-    }
-
-    /// Reports a fact that says nothing at the step's place, so that a condition on it would never apply.
-    fn check_facts(&mut self, expr: &Expr, place: &Place, at: &Named<PlaceDecl>) {
-        expr.walk(&mut |part| {
-            let Expr::Fact(read) = part else { return };
-            if let Some(lacking) = at.value.lacks.iter().find(|fact| *fact.name == *read.fact.id.name()) {
-                let message = format!("`{}` says nothing at the place `{}`", lacking.name, at.name);
-                self.diagnostics.error("step", place, message, lacking.value.clone());
-            }
-        });
+        Some((Guard::made(&decl.place, texts.join(", "), all), is_lintable))
     }
 
     fn counting(&mut self, decl: &Named<StepDecl>, counter: &Use, rules: &Pack) -> Option<Work> {
@@ -178,6 +229,7 @@ impl Resolver<'_> {
             self.diagnostics.error("limit", place, format!("a step asks 1 to {MAX_TIMES} times"), "write `.times(2)`");
         }
         let mut offered: Vec<&str> = offers_at(blocks, at).map(|offer| &*offer.name).collect();
+        offered.retain(|name| *name != ON_REFUSAL);
         offered.sort_unstable();
         offered.dedup();
         if !offered.contains(&&*what.name) {
@@ -194,7 +246,13 @@ impl Resolver<'_> {
         Some(Work::Asks { what: what.name.clone(), times, reason })
     }
 
-    fn waiting(&mut self, decl: &Named<StepDecl>, at: &Named<PlaceDecl>, rules: &Pack) -> Option<Waiting> {
+    fn waiting(
+        &mut self,
+        decl: &Named<StepDecl>,
+        at: &Named<PlaceDecl>,
+        lacking: &Lacking<'_>,
+        rules: &Pack,
+    ) -> Option<Waiting> {
         let step = &decl.value;
         let name = &decl.name;
         if let Some((_, place)) = &step.times {
@@ -209,9 +267,9 @@ impl Resolver<'_> {
             _ => None,
         };
         if let Some(guard) = &lasting_condition {
-            self.check_facts(&guard.expr, &guard.place, at);
+            self.check_facts(&guard.expr, &guard.place, lacking);
         }
-        let order = self.order(step, at, rules);
+        let order = self.order(step, at, lacking, rules);
         let reason = step.reason.as_deref().filter(|reason| !reason.trim().is_empty());
         if reason.is_none() {
             let message = format!("step `{name}` does not say what it waits for");
@@ -222,11 +280,7 @@ impl Resolver<'_> {
             self.diagnostics.error("no-sla", &decl.place, message, "add `.sla(hours(4))`");
             return None;
         };
-        self.check_unit(place, *limit);
-        if !(1..=MAX_DAYS * 86_400).contains(limit) {
-            let message = format!("the time limit of a step is between a second and {MAX_DAYS} days");
-            self.diagnostics.error("limit", place, message, "write `.sla(hours(4))`");
-        }
+        self.check_time(place, *limit, "the time limit of a step is");
         Some(Waiting {
             reason: format!("{}; step `{name}`, limit {}", reason?, with_units(*limit)).into(),
             limit: *limit,
@@ -241,7 +295,7 @@ impl Resolver<'_> {
         })
     }
 
-    fn order(&mut self, step: &StepDecl, at: &Named<PlaceDecl>, rules: &Pack) -> Option<Calls> {
+    fn order(&mut self, step: &StepDecl, at: &Named<PlaceDecl>, lacking: &Lacking<'_>, rules: &Pack) -> Option<Calls> {
         let order = step.order.as_ref()?;
         let Named { name, place, .. } = &order.name;
         if !name.starts_with(SITE_ORDERS) {
@@ -256,14 +310,32 @@ impl Resolver<'_> {
         }
         let calls = self.calls(std::slice::from_ref(order), rules);
         for argument in &calls.computed {
-            self.check_facts(&argument.expr, place, at);
+            self.check_facts(&argument.expr, place, lacking);
         }
         Some(calls)
     }
 }
 
+/// Warns of a step that takes the time in the host's state for a period of its own.
+fn remark_on_elapsed_time(step: &Step) -> Option<Diagnostic> {
+    let reads_elapsed = step.applies.reads.facts.iter().any(|fact| fact.id == State::elapsed);
+    if !reads_elapsed || !step.repeats || step.every.is_some() || !matches!(step.work, Work::Asks { .. }) {
+        return None;
+    }
+    Some(Diagnostic {
+        place: step.place.clone(),
+        check: "step",
+        message: format!(
+            "`h.state.elapsed` begins anew with all work on the host, so other work can put step `{}` off for good",
+            step.name
+        ),
+        hint: "say how often it runs, as with `.every(days(30))`".to_owned(),
+    })
+}
+
 fn described(step: &Step, decl: &StepDecl) -> SiteStep {
     let mut summary = vec![format!("at {}", step.at)];
+    summary.extend(step.every.map(|seconds| format!("every {}", with_units(seconds))));
     if !step.applies.text.is_empty() {
         summary.push(step.applies.text.to_string());
     }
@@ -289,7 +361,13 @@ fn described(step: &Step, decl: &StepDecl) -> SiteStep {
     if decl.is_once {
         summary.push("once for each host".to_owned());
     }
+    summary.extend(step.may_interrupt.iter().map(|why| format!("may interrupt tenants ({why})")));
     SiteStep {
+        place: step.place.clone(),
+        applies: step.applies.clone(),
+        order: step.order().map(|order| order.name.clone()),
+        is_aside: step.is_aside,
+        is_lintable: step.is_lintable,
         name: step.name.clone(),
         at: step.at.clone(),
         repeats: step.repeats,

@@ -10,7 +10,7 @@ use crate::ir::{
     health::Source,
     invariant::Invariant,
     pack::{Arm, ComputedArgument, DeclaredState, Pack, Retained, StateKind, Verb},
-    site::{SHIPPED_DIR, STEP_OVERDUE, STEP_RECORDS},
+    site::{SHIPPED_DIR, STEP_OVERDUE, STEP_RECORDS, STEP_REFUSED},
 };
 
 /// Declarations of one kind, by name.
@@ -99,10 +99,10 @@ pub(super) const OTHERS: [(&str, Describe); 25] = [
     }),
     ("report", |pack| {
         let parts = pack.reports.reports.iter().flat_map(|report| report.parts.iter().map(move |part| (report, part)));
-        let parts = parts.filter(|(_, part)| !matches!(&part.source, Source::Alert(alert) if alert.id == STEP_OVERDUE));
+        let parts = parts.filter(|(_, part)| !matches!(&part.source, Source::Alert(alert) if [STEP_OVERDUE, STEP_REFUSED].contains(&&*alert.id)));
         grouped(parts.map(|(report, part)| (&report.name, Line::text(part.describe(&pack.reports)))))
     }),
-    ("counter", |pack| kept(&pack.counters)),
+    ("counter", counters),
     ("note", |pack| kept(&pack.notes)),
     ("function", functions),
     ("timeout", |pack| grouped(pack.timeouts().map(|(name, seconds)| (name, Line::new("is", with_units(seconds)))))),
@@ -119,6 +119,29 @@ pub(super) const OTHERS: [(&str, Describe); 25] = [
         grouped(all.map(|(action, (name, kind))| (action, Line::text(format!("{name} is {}", kind.describe())))))
     }),
 ];
+
+/// These are the kinds among [`OTHERS`] that a site's directory can change, apart from its alerts.
+pub(super) const OF_SITES: [&str; 9] =
+    ["step", "counter", "function", "timeout", "limit", "action", "impact of", "time limit of", "arguments of"];
+
+/// A site's lines that [`states`] and [`OTHERS`] show as arms and as parts of a report.
+pub(super) const SITE_LINES: [(&str, Describe); 2] = [
+    ("withhold", |pack| {
+        grouped(pack.site.withholdings.iter().map(|(reason, guard)| (format!("\"{reason}\""), when(&guard.text))))
+    }),
+    ("alert", |pack| {
+        grouped(pack.site.alerts.iter().flat_map(|(alert, guard)| {
+            let words = format!("\"{}\" [{}]", alert.message, alert.classifications.join(", "));
+            [(&alert.id, Line::text(words)), (&alert.id, when(&guard.text))]
+        }))
+    }),
+];
+
+fn counters(pack: &Pack) -> Declared {
+    let mut declared = kept(&pack.counters);
+    declared.extend(grouped(pack.counter_spans().map(|(name, span)| (name, Line::new("kept for", with_units(span))))));
+    declared
+}
 
 pub(super) fn invariants(pack: &Pack) -> Declared {
     grouped(pack.invariants.iter().flat_map(|invariant| {

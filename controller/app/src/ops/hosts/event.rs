@@ -99,7 +99,7 @@ impl Operations {
                 match kind {
                     EventKind::DhcpSuppressed => record_dhcp_suppressed(&mut tx, &record, &arguments, now).await?,
                     EventKind::DhcpUnused => record_dhcp_unused(&mut tx, &record, &arguments, now).await?,
-                    _ => end_work(&mut tx, &record, &machine, &arguments, now).await?,
+                    _ => end_work(&mut tx, caller, &record, &machine, &arguments, now).await?,
                 }
             }
             Some(kind) => {
@@ -205,6 +205,7 @@ fn reported_fact(
 /// Ends work of the host's current state: as done, or as failed if there is a reason.
 async fn end_work(
     tx: &mut Tx,
+    caller: &Caller,
     record: &HostRecord,
     machine: &MachineId,
     arguments: &BTreeMap<String, String>,
@@ -212,6 +213,11 @@ async fn end_work(
 ) -> Result<(), OpError> {
     let action = arguments.get("action").map(String::as_str).unwrap_or_default();
     let reason = arguments.get("reason").map(String::as_str).unwrap_or_default();
+    if act::is_site_order(action) && !caller.may_work_on(action, &record.host.id) {
+        let action = types::excerpt(action);
+        let error = format!("{caller} may not end `{}`: only its service and operators do", action.escape_default());
+        return Err(OpError::PermissionDenied(error));
+    }
     if act::end_work_of(tx, record, action, machine, reason, now).await?
         || reason.is_empty() && act::done_by_hand(tx, record, action, machine, now).await?
     {

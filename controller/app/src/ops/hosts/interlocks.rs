@@ -127,6 +127,7 @@ impl Operations {
                 let pass = Retirement::Passed { step: action.to_owned() };
                 tx.put_finding(&host.id, &pass.finding(now)).await?;
             }
+            Interlock::Step => return Err(refused(&format!("needs another command. {}", record.life.outcome.reason))),
             Interlock::Machine => bmc_identity::accept(&mut tx, &record, now).await?,
             Interlock::Wipe => {
                 waive_wipe(&mut tx, caller, &record, now).await?;

@@ -41,6 +41,14 @@ impl Operations {
         if let Some(plan) = plan {
             check_plan(plan, &record)?;
         }
+        // A failed host is retried by its rules, and any other at the step that has refused it.
+        if wanted.kind == RequestKind::Retry && !request.withdraw && record.life.failure.is_none() {
+            let orders = self.ask_again(&mut tx, &record).await?;
+            if !orders.is_empty() {
+                tx.describe(format!("requested retry: {}", orders.join(", ")));
+                return if plan.is_some_and(|plan| plan.dry_run) { Ok(()) } else { tx.commit().await };
+            }
+        }
         if request.withdraw {
             let is_in_bulk = arguments.get(crate::power::IN_BULK).is_some_and(|value| value == "true");
             if wanted.kind == RequestKind::Maintenance

@@ -152,15 +152,19 @@ impl Operations {
                 act::work_is_done(&mut tx, &order, now).await
             }
             Some(Report::Failed(failed)) => {
-                if failed.reason.trim().is_empty() {
-                    return Err(OpError::InvalidArgument(
-                        "reason: is empty; operators and rules need to know why".to_owned(),
-                    ));
-                }
-                check_length("reason", &failed.reason, MAX_TEXT_BYTES)?;
+                check_reason(&failed.reason)?;
                 act::work_has_failed(&mut tx, &order, &failed.reason, now).await
             }
-            None => return Err(OpError::InvalidArgument("report: needs one of progress, done and failed".to_owned())),
+            Some(Report::Refused(refused)) => {
+                check_reason(&refused.reason)?;
+                Box::pin(self.refuse_work(&mut tx, caller, &order, &types::one_line(&refused.reason), now)).await?;
+                Ok(())
+            }
+            None => {
+                return Err(OpError::InvalidArgument(
+                    "report: needs one of progress, done, failed and refused".to_owned(),
+                ));
+            }
         }?;
         let order = tx.find_work(&order.id.to_string()).await?;
         let answer = with_machines(&mut tx, order).await?;
@@ -187,6 +191,13 @@ async fn find(tx: &mut Tx, caller: &Caller, order: &str) -> Result<WorkOrder, Op
         return Err(OpError::PermissionDenied(format!("{caller} may not do the work of `{}`", order.line.name)));
     }
     Ok(order)
+}
+
+fn check_reason(reason: &str) -> Result<(), OpError> {
+    if reason.trim().is_empty() {
+        return Err(OpError::InvalidArgument("reason: is empty; operators and rules need to know why".to_owned()));
+    }
+    check_length("reason", reason, MAX_TEXT_BYTES)
 }
 
 fn lease_time(seconds: u32) -> Result<Duration, OpError> {

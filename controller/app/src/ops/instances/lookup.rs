@@ -9,7 +9,7 @@ use types::Timestamp;
 
 use super::{
     actual_status::STATES,
-    tenant_view::{mask_secrets, tenant_view, terminated},
+    tenant_view::{ended, mask_secrets, tenant_view},
 };
 use crate::ops::{
     bounds::instance_bytes,
@@ -149,7 +149,10 @@ impl Operations {
             let since = Timestamp::from_micros(Timestamp::now().micros().saturating_sub(VISIBLE_AFTER_RELEASE));
             let mut tx = self.store.read().await?;
             let released = tx.released_instances(&gone, since).await?;
-            instances.extend(released.into_iter().map(terminated).filter(is_seen));
+            for last in released {
+                let history = tx.instance_history(last.instance).await?;
+                instances.extend(Some(ended(last, &history)).filter(is_seen));
+            }
         }
         if *caller.role() == Role::Viewer {
             instances.iter_mut().filter_map(|instance| instance.config.as_mut()).for_each(mask_secrets);

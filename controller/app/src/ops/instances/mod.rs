@@ -16,7 +16,7 @@ pub(super) mod os;
 mod pending_update;
 pub(super) mod placement;
 pub(super) mod power;
-mod release;
+pub(super) mod release;
 mod repeats;
 mod reported_issue;
 pub(super) mod reserved_labels;

@@ -28,7 +28,9 @@ use super::{
     pending_update::{reduce_refused_network, take_back_update},
     reported_issue::{Reporter, issue_report},
     reserved_labels::check_unprotected,
+    tenant_view::REFUSED,
 };
+use crate::findings::INSTANCE_REFUSAL;
 use crate::ops::{
     caller::{Caller, Permission},
     context::Operations,
@@ -69,7 +71,7 @@ impl Operations {
         let record = tx.host_record(&instance.host).await?;
         if instance.deletion_requested_at.is_none() {
             self.check_releasable(caller, &record, &instance)?;
-            begin_release(&mut tx, caller, &record.host, &mut instance, now).await?;
+            begin_release(&mut tx, &record.host, &mut instance, "release requested", &caller.to_string(), now).await?;
             end_for_release(&mut tx, &record).await?;
         } else {
             if issue.is_some() {
@@ -97,12 +99,31 @@ impl Operations {
     }
 }
 
-/// Marks an instance as released, and ends what need not wait for its DPUs.
+/// Releases an instance that a site's step has refused before its hand-over. Nothing of it is billed, and its protection
+/// does not count, because its tenant has nothing on the host.
+pub(in crate::ops) async fn refuse_instance(
+    tx: &mut Tx,
+    record: &HostRecord,
+    reason: &str,
+    now: Timestamp,
+) -> Result<(), OpError> {
+    let Some(mut instance) = record.instance.clone() else { return Ok(()) };
+    let cause = format!("{REFUSED}{reason}");
+    begin_release(tx, &record.host, &mut instance, &cause, "the site", now).await?;
+    end_for_release(tx, record).await?;
+    tx.note_no_usage(&instance, now).await?;
+    tx.put_finding(&record.host.id, &INSTANCE_REFUSAL.finding(&reason.to_owned(), now)).await?;
+    tx.tell_tenant(&instance.tenant, format!("instance {}: {cause}", instance.id_and_name()));
+    Ok(())
+}
+
+/// Marks an instance as released, and ends what need not wait for its DPUs. Its history gets the cause and its author.
 async fn begin_release(
     tx: &mut Tx,
-    caller: &Caller,
     host: &Host,
     instance: &mut Instance,
+    cause: &str,
+    author: &str,
     now: Timestamp,
 ) -> Result<(), OpError> {
     instance.deletion_requested_at = Some(now);
@@ -115,7 +136,7 @@ async fn begin_release(
         let Host { id, desired_network_version, use_admin_network, quarantine, .. } = host;
         tx.set_host_network(id, *desired_network_version, *use_admin_network, quarantine.as_ref(), now).await?;
     }
-    tx.note_instance(instance, "release requested", &caller.to_string(), now).await?;
+    tx.note_instance(instance, cause, author, now).await?;
     if instance.network_update.is_some() {
         take_back_update(tx, &instance.host, now).await?;
     }

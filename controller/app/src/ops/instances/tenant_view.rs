@@ -16,6 +16,7 @@ use super::{
     interface_view::interface_statuses,
 };
 use crate::{
+    findings::INSTANCE_REFUSAL,
     ops::infiniband::{interface_status, link_trouble},
     rule_packs::RuleQueries,
     status::{conditions::Condition, power::is_stopped},
@@ -145,9 +146,19 @@ pub(super) fn unapproved_updates(record: &HostRecord, site: &rules::Site) -> Vec
     updates.filter(|(request, _)| !request.is_approved()).collect()
 }
 
-/// A released instance, from the last entry of its history.
-pub(in crate::ops) fn terminated(last: InstanceChange) -> forge::Instance {
-    let tenant = forge::InstanceTenantStatus { state: forge::TenantState::Terminated.into(), ..Default::default() };
+/// An instance's history has the reason of its refusal after these words.
+pub(super) const REFUSED: &str = "the site has refused the instance: ";
+
+/// Shows a released instance, from the last entry of its history. Its details say if the site has refused it. `history`
+/// has all entries of its id, the newest first.
+pub(in crate::ops) fn ended(last: InstanceChange, history: &[InstanceChange]) -> forge::Instance {
+    // A tenant can use an id again.
+    let mut own = history.iter().skip(1).take_while(|entry| entry.cause != store::RELEASED);
+    let state_details = own.find(|entry| entry.cause.starts_with(REFUSED)).map(|entry| entry.cause.clone());
+    let tenant = forge::InstanceTenantStatus {
+        state: forge::TenantState::Terminated.into(),
+        state_details: state_details.unwrap_or_default(),
+    };
     forge::Instance {
         id: Some(last.instance.into()),
         machine_id: Some((&last.host).into()),
@@ -166,6 +177,9 @@ pub(in crate::ops) fn terminated(last: InstanceChange) -> forge::Instance {
 /// State of an instance as its tenant sees it, with details if needed. It is never ready while a config is pending,
 /// whatever the rules say.
 fn tenant_state(record: &HostRecord, queries: &RuleQueries, pending: Option<&str>) -> (forge::TenantState, String) {
+    if let Some(refusal) = INSTANCE_REFUSAL.of(record) {
+        return (forge::TenantState::Failed, format!("{REFUSED}{}", refusal.value));
+    }
     let (state, mut detail) = queries.tenant_sees(record);
     if record.installation().is_some() {
         let facts = queries.snapshot(record, Timestamp::now()).instance;
@@ -206,6 +220,9 @@ fn tenant_state(record: &HostRecord, queries: &RuleQueries, pending: Option<&str
 fn unsynced(instance: &Instance, record: &HostRecord, is_due: bool, queries: &RuleQueries) -> Option<String> {
     if instance.network_update.is_some() {
         return Some("the network is being changed".to_owned());
+    }
+    if record.host.use_admin_network && queries.waits_at_step(record) {
+        return Some("waiting for a step of the site, such as an approval".to_owned());
     }
     let is_behind = unconfirmed_network(record).is_some() || !runs_instance(record, instance);
     let unconfirmed = is_due || record.host.use_admin_network || (is_behind && !awaits_only_public_addresses(record));

@@ -26,6 +26,11 @@ pub(super) async fn reset_counter(
     respond(service.ops.reset_counter(&caller, &request).await)
 }
 
+pub(super) async fn pass_step(service: &SiteService, request: Request<site::PassStepRequest>) -> SiteResult<()> {
+    let (caller, request) = service.split(request);
+    respond(service.ops.pass_step(&caller, &request).await)
+}
+
 pub(super) async fn add_hosts(
     service: &SiteService,
     request: Request<site::AddHostsRequest>,

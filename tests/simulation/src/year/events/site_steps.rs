@@ -9,4 +9,8 @@ pub(crate) enum SiteStepsEvent {
     Outage { secs: u32 },
     /// The service reports a failure for the next order that it takes.
     FailOnce,
+    /// The service answers the next order with a final no.
+    RefuseOnce,
+    /// An operator passes the step of the next order, before the service takes it.
+    PassOnce,
 }

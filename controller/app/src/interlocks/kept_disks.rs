@@ -1,0 +1,130 @@
+//! Keeps a host's disks when the step that kept them is gone. This is the interlock `step`.
+//!
+//! **Invariant.** A host that waits at a site's step before its wipe is not erased because the rules have changed, until
+//! an operator has agreed to that.
+//!
+//! **The failure that this prevents.** A rollback, a reverted canary or a directory that lacks one file would erase the
+//! disks that a step was keeping for a tenant.
+//!
+//! **Steps.**
+//!
+//! 1. Before each decision, the reconciler stores which steps keep the disks, and under which rules.
+//! 2. Under the same rules, a step leaves that record when it passes or ends.
+//! 3. Under other rules, a step is *lost* if they lack it, if it no longer applies to the host, or once a
+//!    shortened limit is up. The host then stays where it is, so the step goes on if the rules bring it back.
+//! 4. `sitectl host pass-step` takes a step out of the record.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use fleet::{
+    HostRecord, TypedFinding,
+    declared::{End, Repair, Stored, Times},
+};
+use rules::{BEFORE_WIPE, Purpose, RuleSet, Snapshot, StepStatus};
+use serde::{Deserialize, Serialize};
+
+/// The steps that keep a host's disks.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct KeptDisks {
+    pub(crate) steps: BTreeSet<String>,
+    /// The hash of the rules under which they did so last.
+    rules: String,
+    /// For those that have always passed at a limit, the longest one in seconds.
+    limits: BTreeMap<String, i64>,
+}
+
+impl KeptDisks {
+    /// The finding that stores the steps. It is absent if there are none.
+    pub(crate) const FINDING: TypedFinding<Self> = TypedFinding::declare(
+        Stored::named("steps.kept_disks"),
+        Repair::Discard("the host's disks are erased unless the active rules have a step that keeps them"),
+        Times::None,
+        End::Wipe,
+    );
+
+    /// False if [`Self::due`] is sure to be empty, and nothing is stored. That spares most hosts a snapshot.
+    pub(crate) fn may_apply(record: &HostRecord, rules: &RuleSet) -> bool {
+        let has_data = record.is_cleaning_due() || record.finding(&record.host.id, rules::Host::is_new).is_some();
+        let may_wait = rules.site_steps().any(|(_, place)| place == BEFORE_WIPE)
+            || record.life.counters.keys().any(|name| rules::step_of_record(name).is_some());
+        (has_data && may_wait) || record.finding(&record.host.id, Self::FINDING.id()).is_some()
+    }
+
+    /// Returns what is stored, or the default.
+    pub(crate) fn stored(record: &HostRecord) -> Self {
+        Self::FINDING.of(record).map(|found| found.value).unwrap_or_default()
+    }
+
+    /// Returns what has to be stored before the host is decided.
+    pub(crate) fn due(record: &HostRecord, rules: &RuleSet, snapshot: &Snapshot) -> Self {
+        if !has_data(snapshot) {
+            return Self::default();
+        }
+        let known = Self::known(record, rules, snapshot);
+        if !known.lost(rules, snapshot).is_empty() {
+            return known;
+        }
+        let statuses = before_wipe(rules, snapshot);
+        let deciding = rules.deciding_step(snapshot);
+        let is_at_place = statuses.iter().any(|step| Some(step.name) == deciding);
+        let keeping = statuses.iter().filter(|step| step.is_open && (is_at_place || known.steps.contains(step.name)));
+        let steps = BTreeSet::from_iter(keeping.clone().map(|step| step.name.to_owned()));
+        let limits = keeping.filter_map(|step| Some((step.name.to_owned(), known.promised_limit(step)?))).collect();
+        if steps.is_empty() { Self::default() } else { Self { steps, rules: rules.hash().to_owned(), limits } }
+    }
+
+    /// Returns the steps that have kept the host's disks, and that do so no more under these rules.
+    pub(crate) fn lost_steps(record: &HostRecord, rules: &RuleSet, snapshot: &Snapshot) -> Vec<String> {
+        if !has_data(snapshot) {
+            return Vec::new();
+        }
+        Self::known(record, rules, snapshot).lost(rules, snapshot)
+    }
+
+    /// Releases before 0.7.0 have stored nothing, and the rules can change with the first start after the upgrade. So
+    /// without a record, a step counts at which a host in its cleanup is waiting, and which the rules do not know.
+    fn known(record: &HostRecord, rules: &RuleSet, snapshot: &Snapshot) -> Self {
+        if let Some(found) = Self::FINDING.of(record) {
+            return found.value;
+        }
+        let state = &snapshot.state;
+        if rules.first_state_for(Purpose::PhaseCleaning) != Some(&state.path) {
+            return Self::default();
+        }
+        let waiting = state.counters.iter().filter(|(name, value)| {
+            rules::is_waiting_phase(**value) && state.actions.contains_key(*name) && !rules.has_counter(name)
+        });
+        let steps = waiting.filter_map(|(name, _)| rules::step_of_record(name)).map(str::to_owned);
+        Self { steps: steps.filter(|step| !snapshot.host.passed_steps.contains(step)).collect(), ..Self::default() }
+    }
+
+    /// Returns the longest limit that the step has had since it began to keep the disks, or `None` if it was without one.
+    fn promised_limit(&self, step: &StepStatus<'_>) -> Option<i64> {
+        let present = step.passes_after?;
+        if self.steps.contains(step.name) { Some(present.max(*self.limits.get(step.name)?)) } else { Some(present) }
+    }
+
+    fn lost(&self, rules: &RuleSet, snapshot: &Snapshot) -> Vec<String> {
+        if self.steps.is_empty() {
+            return Vec::new();
+        }
+        let statuses = before_wipe(rules, snapshot);
+        let has_same_rules = self.rules == rules.hash();
+        let is_cut_short = |step: &StepStatus<'_>| step.is_time_up && self.promised_limit(step) != step.passes_after;
+        let is_intact =
+            |step: &StepStatus<'_>| !is_cut_short(step) && (has_same_rules || step.has_passed || step.is_open);
+        let goes_on = |name: &str| statuses.iter().any(|step| step.name == name && is_intact(step));
+        self.steps.iter().filter(|name| !goes_on(name)).cloned().collect()
+    }
+}
+
+/// True if the disks can have data of a former tenant or owner.
+fn has_data(snapshot: &Snapshot) -> bool {
+    snapshot.host.cleaning_due || snapshot.host.is_new
+}
+
+fn before_wipe<'r>(rules: &'r RuleSet, snapshot: &Snapshot) -> Vec<StepStatus<'r>> {
+    let mut statuses = rules.step_statuses(snapshot);
+    statuses.retain(|step| step.place == BEFORE_WIPE);
+    statuses
+}
