@@ -132,10 +132,12 @@ async fn quick_changes_of_rules_are_read_once_and_bad_ones_show() -> Result<()> 
         })
         .await?;
 
+        // Rules that were active before are no new offer. They only end the refusal.
         fs::write(&file, &shipped)?;
         site.hang_up()?;
-        offered(site, 2.0, refused + 1.0).await?;
-        ensure!(site.metric("rules_stale")? == Some(0.0), "the rules still count as stale");
+        let is_current = async || Ok((site.metric("rules_stale")? == Some(0.0)).then_some(()));
+        until("the end of the refusal", SECS, is_current).await?;
+        offered(site, 1.0, refused + 1.0).await?;
         ensure!(!site.must("rules history")?.contains("stale"), "the rules still show as stale");
         Ok(())
     })
