@@ -191,11 +191,6 @@ fn needs_uml_the_configuration_for_a_bluefield_works_as_shipped() {
     require(&[Part::Supervisor, Part::Dhcpd, Part::DhcpClient]);
     in_guest(|| {
         let dpu = BlueField::new();
-        dpu.configure(|config| drop(config.remove("rpc")));
-        let found = dpu.check();
-        let is_fault = |line: &str| line.starts_with("FAULT     controller") && line.ends_with("set `rpc.vrf`");
-        assert!(found.lines().any(is_fault), "{found}");
-
         dpu.configure(|_| ());
         let found = dpu.check();
         assert!(found.contains("accepted     built-in DHCP server"), "{found}");
@@ -208,6 +203,12 @@ fn needs_uml_the_configuration_for_a_bluefield_works_as_shipped() {
         assert!(fs::read_to_string(format!("{HBN}/acl/installed.rules")).unwrap().contains("-i vpc_+ -j DROP"));
         let is_up = |link: &str| !dpu.lab.ip("arm", &format!("link show {link} up")).is_empty();
         assert_eq!([is_up("pf0hpf"), is_up("pf0vf0")], [true, false]);
+
+        // Beside a running agent, a check gives NVUE no samples, whose many processes are slow in a guest.
+        dpu.configure(|config| drop(config.remove("rpc")));
+        let found = dpu.check();
+        let is_fault = |line: &str| line.starts_with("FAULT     controller") && line.ends_with("set `rpc.vrf`");
+        assert!(found.lines().any(is_fault), "{found}");
 
         // dhcpd takes the built-in server's place.
         drop(agent);
