@@ -3,7 +3,7 @@
 //! Periodic work falls due on many hosts at once, like a rotation of old passwords. It waits for its turn, and its host
 //! can be rented meanwhile. That would be wrong for a move that takes a faulty host away from tenants. So a move is
 //! periodic if a step with `.every` asks for it. Any other is periodic only if its arm has read that the time has come,
-//! and nothing that could mean a fault or a request. That guess also serves the packs of earlier releases.
+//! and nothing that could mean a fault or a request.
 
 use rules::{Decision, Explanation, FactSeen, Purpose, RuleSet, Snapshot, StateKind, StatePath};
 

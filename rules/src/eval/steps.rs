@@ -45,9 +45,9 @@ impl RuleSet {
         let waiting = self.site.steps.iter().filter(|step| step.limit.is_some());
         let statuses = waiting.map(|step| {
             let has_passed = host.state.counters.get(&*step.record) >= Some(&(Phase::Passed as i64));
-            let passes_after = step.limit.filter(|_| step.passes_at_limit);
-            let began_at = host.state.actions.get(&*step.record).filter(|_| step.is_running(host)).map(|line| line.at);
-            let waited = began_at.and_then(|at| i64::try_from(host.now.saturating_sub(at) / 1_000_000).ok());
+            let passes_after = if step.passes_at_limit { step.limit } else { None };
+            let beginning = if step.is_running(host) { host.state.actions.get(&*step.record) } else { None };
+            let waited = beginning.and_then(|line| i64::try_from(host.now.saturating_sub(line.at) / 1_000_000).ok());
             StepStatus {
                 name: &step.name,
                 place: &step.at,

@@ -15,7 +15,7 @@ use super::{
 use crate::{findings::LAST_RUNS, power::Order};
 
 /// Who decides, in the history of instances.
-pub(crate) const RULES: &str = "the rules";
+pub(crate) const RULES: &str = crate::power::Wish::RULES;
 
 /// Rows that change with the commit of a decision.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

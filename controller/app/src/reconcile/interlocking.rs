@@ -21,7 +21,9 @@ use store::{Author, Store, StoreError};
 use tracing::{error, warn};
 use types::Timestamp;
 
-use super::{commit, context::Context, counters::ReconcileEvent, permits::Permit, schedule::Evaluated};
+use super::{
+    commit, context::Context, counters::ReconcileEvent, permits::Permit, schedule::Evaluated, start_grace::StartGrace,
+};
 use crate::{
     act::{self, Journal, Kind, PriorRun, Step},
     bmc_identity,
@@ -31,6 +33,17 @@ use crate::{
     },
     status::lasting_counters::lasting_counters,
 };
+
+/// Returns what the interlocks need to know beside a host's record.
+pub(super) fn circumstances<'a>(
+    context: &Context,
+    start_grace: &StartGrace,
+    rules: &'a RuleSet,
+    snapshot: &'a Snapshot,
+) -> Circumstances<'a> {
+    let wait = context.settings.interlocks.dpu_wait();
+    Circumstances::for_host(&context.store, rules, snapshot).with_start(start_grace.began(), wait)
+}
 
 /// Returns what a decision would do. Actions that are done, or that a service is doing, are left out.
 pub(super) fn intents(

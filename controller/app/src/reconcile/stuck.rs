@@ -15,6 +15,7 @@ use fleet::{HostRecord, OutcomeKind};
 use proto::MachineId;
 use rules::{Decision, Explanation, RuleSet, Snapshot, StateKind};
 use store::StoreError;
+use tracing::warn;
 use types::Timestamp;
 
 use super::{
@@ -24,7 +25,7 @@ use super::{
 use crate::{
     act, facts,
     findings::ERROR_SINCE,
-    interlocks::Circumstances,
+    interlocks::Refusal,
     power::{self, Owner},
 };
 
@@ -57,9 +58,10 @@ pub(super) async fn run(
     }
 
     let unasked = stuck_snapshot(context, &record);
-    if rules.is_decided_aside(&unasked) {
-        Questions::of(&rules.explain(&unasked)).ask(context, permit, &mut record).await?;
+    if !rules.is_decided_aside(&unasked) {
+        return Ok(None);
     }
+    Questions::of(&rules.explain(&unasked)).ask(context, permit, &mut record).await?;
     let record = &record;
     let snapshot = &stuck_snapshot(context, record);
     let Explanation { decision, arms, .. } = &rules.explain(snapshot);
@@ -67,10 +69,13 @@ pub(super) async fn run(
     if !rules.is_decided_aside(snapshot) {
         return Ok(None);
     }
-    let circumstances = Circumstances::for_host(&context.store, rules, snapshot)
-        .with_start(start_grace.began(), context.settings.interlocks.dpu_wait());
+    let circumstances = interlocking::circumstances(context, start_grace, rules, snapshot);
     let intents = interlocking::intents(&context.store, record, rules, decision, Timestamp::now());
-    if interlocking::permit_all(context, permit, record, &intents, &circumstances).await?.is_err() {
+    if let Err(refusal) = interlocking::permit_all(context, permit, record, &intents, &circumstances).await? {
+        // The host's own reason has to stay, so only the log can say this.
+        if let Refusal::Held(hold) = refusal {
+            warn!(host = %record.host.name, why = hold.describe(record), "a step at `when_stuck` cannot act");
+        }
         return Ok(Some(context.settings.sweep));
     }
     let evaluation = Evaluation { context, permit, rules, record, snapshot, decision, arms, depends_on_bmcs: false };
@@ -85,8 +90,8 @@ fn stuck_snapshot(context: &Context, record: &HostRecord) -> Snapshot {
     snapshot
 }
 
-/// A failed host has the place `on_failure`, and one that somebody has turned off is not stuck. A restart of the BMC could
-/// damage a host whose firmware is being written.
+/// A failed host has the place `on_failure`, and one that an operator has turned off is not stuck. A restart of the BMC
+/// could damage a host whose firmware is being written.
 fn is_left_alone(record: &HostRecord, rules: &RuleSet) -> bool {
     rules.state_kind(&record.life.state) == Some(StateKind::WaitsForOperator)
         || Owner::Operator.wants_off(record)

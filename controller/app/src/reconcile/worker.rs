@@ -32,7 +32,7 @@ use super::{
 };
 use crate::{
     facts,
-    interlocks::{Circumstances, Hold, Intent, Interlock, Refusal, hand_over_hold},
+    interlocks::{Hold, Intent, Interlock, Refusal, hand_over_hold},
     periodic_work::PeriodicWork,
     rule_packs::{self, RuleQueries},
 };
@@ -152,7 +152,8 @@ impl Worker {
             let Explanation { decision, arms, .. } = &rules.explain(snapshot);
             let evaluation =
                 Evaluation { context, permit, rules, record, snapshot, decision, arms, depends_on_bmcs: false };
-            let taken = power::take(&evaluation, &self.circumstances(rules, snapshot), step).await?;
+            let circumstances = interlocking::circumstances(context, &self.start_grace, rules, snapshot);
+            let taken = power::take(&evaluation, &circumstances, step).await?;
             if let Taken::Ended(evaluated) = taken {
                 let until_overdue = facts::until_overdue(snapshot, rules);
                 return Ok(Some(Decided { outcome: evaluated.into(), questions, until_overdue, image_retry: None }));
@@ -173,7 +174,10 @@ impl Worker {
         let (image_retry, image_hold) = upkeep::order_image_work(context, record, rules, &snapshot).await?;
         let hold = image_hold
             .or_else(|| kept_disks_hold(record, rules, &snapshot))
-            .or_else(|| interlocking::boot_hold(record, rules, &snapshot, &self.circumstances(rules, &snapshot)))
+            .or_else(|| {
+                let circumstances = interlocking::circumstances(context, &self.start_grace, rules, &snapshot);
+                interlocking::boot_hold(record, rules, &snapshot, &circumstances)
+            })
             .or_else(|| hand_over_hold(record, context.store.undeclared_since()));
         let until_overdue = facts::until_overdue(&snapshot, rules);
         self.update_gauges(record, rules, &snapshot);
@@ -331,7 +335,7 @@ impl Worker {
         if let Some(hold) = kept_disks_hold(record, rules, snapshot) {
             return Ok(Some(Refusal::Held(hold)));
         }
-        let circumstances = self.circumstances(rules, snapshot);
+        let circumstances = interlocking::circumstances(&self.context, &self.start_grace, rules, snapshot);
         let mut intents = interlocking::intents(&context.store, record, rules, decision, Timestamp::now());
         if !intents.iter().any(Intent::needs_request)
             && let Some(hold) = hold_ahead(context, record, rules, decision, &circumstances)
@@ -347,11 +351,6 @@ impl Worker {
             return Ok(Some(refusal));
         }
         Ok(retirement::admit(context, record, rules, decision).await?.map(Refusal::Held))
-    }
-
-    fn circumstances<'a>(&self, rules: &'a RuleSet, snapshot: &'a Snapshot) -> Circumstances<'a> {
-        let wait = self.context.settings.interlocks.dpu_wait();
-        Circumstances::for_host(&self.context.store, rules, snapshot).with_start(self.start_grace.began(), wait)
     }
 
     fn update_gauges(&self, record: &HostRecord, rules: &RuleSet, snapshot: &Snapshot) {

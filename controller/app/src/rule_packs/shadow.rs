@@ -80,7 +80,11 @@ pub(super) fn site_changes(now: &RuleSet, then: &RuleSet) -> Vec<String> {
     let changed = settings.into_iter().filter(|(_, before, after)| before != after);
     let changed = changed.map(|(what, before, after)| format!("{what} changes from {before} to {after}"));
     let purposes = rules::purpose_changes(now, then);
-    changed.chain(removed_steps(now, then)).chain(purposes.iter().map(ToString::to_string)).collect()
+    changed
+        .chain(removed_steps(now, then))
+        .chain(shortened_steps(now, then))
+        .chain(purposes.iter().map(ToString::to_string))
+        .collect()
 }
 
 /// Names each step that the new rules do not have at its place, also if no host is there.
@@ -92,6 +96,24 @@ fn removed_steps(now: &RuleSet, then: &RuleSet) -> Vec<String> {
         format!("the step `{name}` at `{place}` is removed{held}")
     };
     removed.map(in_words).collect()
+}
+
+/// Names each step before the wipe that would let its hosts go earlier.
+fn shortened_steps(now: &RuleSet, then: &RuleSet) -> Vec<String> {
+    let any_host = Snapshot::default();
+    let before = now.step_statuses(&any_host);
+    let mut warnings = Vec::new();
+    for step in then.step_statuses(&any_host).iter().filter(|step| step.place == rules::BEFORE_WIPE) {
+        let Some(limit) = step.passes_after else { continue };
+        let Some(former) = before.iter().find(|former| former.name == step.name) else { continue };
+        if former.passes_after.is_none_or(|former_limit| limit < former_limit) {
+            warnings.push(format!(
+                "the step `{}` at `{}` passes earlier: hosts that wait at it now keep their disks, and are held then",
+                step.name, step.place
+            ));
+        }
+    }
+    warnings
 }
 
 impl Shadow {

@@ -237,7 +237,9 @@ async fn a_limit_that_is_shortened_or_added_later_erases_nothing_when_it_is_up()
     for before in [ARCHIVE, &hour] {
         let site = released_under(own_rules(before)).await;
         refuse(&site, "no space").await.unwrap();
-        apply(&site, own_rules(&hour.replace("hours(1)", "seconds(2)"))).await;
+        let files = own_rules(&hour.replace("hours(1)", "seconds(2)"));
+        let warnings = site.packs.apply(Proposal { files, force: true, ..Proposal::default() }).await.unwrap().warnings;
+        assert!(warnings.iter().any(|line| line.contains("`archive` at `before_wipe` passes earlier")), "{warnings:?}");
         site.request("retry", &[]).await.unwrap();
         reason(&site).await;
         tokio::time::sleep(std::time::Duration::from_secs(2)).await;
