@@ -1,8 +1,12 @@
 //! What tenants see of their instances.
 
+use app::trouble::is_in_emergency;
 use fleet::InstanceId;
 use maud::{Markup, html};
-use proto::forge::{InstancesByIdsRequest, forge_server::Forge as _};
+use proto::{
+    forge::{InstancesByIdsRequest, forge_server::Forge as _},
+    site::HostSummary,
+};
 use serde::Serialize;
 use tonic::Status;
 
@@ -17,6 +21,9 @@ pub(super) struct TenantView {
     pub(super) actual_state: String,
     pub(super) state_details: String,
     pub(super) public_addresses: Vec<String>,
+    /// The instance's host has an urgent alert, such as a leak.
+    #[serde(skip)]
+    is_in_emergency: bool,
 }
 
 impl TenantView {
@@ -31,11 +38,18 @@ impl TenantView {
             actual_state: actual.state,
             state_details: clipped(&of_nico.state_details, 600),
             public_addresses: actual.public_addresses,
+            is_in_emergency: false,
         })
+    }
+
+    /// Returns the same view in the colour of the gravest thing that is known of the instance's host.
+    pub(super) fn on(self, host: &HostSummary) -> Self {
+        Self { is_in_emergency: is_in_emergency(host), ..self }
     }
 
     pub(super) fn tone(&self) -> &'static str {
         match self.actual_state.as_str() {
+            _ if self.is_in_emergency => "bad",
             "ready" if self.state_details.is_empty() => "good",
             "ready" => "late",
             "failed" | "invalid" => "bad",

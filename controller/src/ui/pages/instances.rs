@@ -2,6 +2,7 @@
 
 use fleet::{HostRecord, Instance, InstanceId, Networks, SiteCache};
 use maud::{Markup, html};
+use proto::MachineId;
 use serde::Serialize;
 use tonic::Status;
 use types::Timestamp;
@@ -25,6 +26,8 @@ pub(super) struct ListedInstance {
     name: String,
     tenant: String,
     host: String,
+    #[serde(skip)]
+    host_id: MachineId,
     host_state: String,
     #[serde(flatten)]
     seen: TenantView,
@@ -48,6 +51,9 @@ pub(super) async fn load(sources: &PageSources, filters: Filters) -> Result<List
     let (mut rows, next) = index.page(order, filters.position(), row).await;
     for instance in &mut rows {
         instance.seen = TenantView::of(&sources.forge, instance.id).await?;
+        if let Some(record) = cache.host(&instance.host_id) {
+            instance.seen = instance.seen.clone().on(&sources.site.summary_and_alerts(&record).0);
+        }
     }
     Ok(List { rows, summary: (), next, filters, order })
 }
@@ -81,6 +87,7 @@ fn listed(record: &HostRecord, instance: &Instance, networks: &Networks, filters
         name: instance.metadata.name.clone(),
         tenant: instance.tenant.clone(),
         host: record.host.name.clone(),
+        host_id: record.host.id.clone(),
         host_state: record.life.state.to_string(),
         seen: TenantView::default(),
         vpcs: vpcs.iter().map(|vpc| vpc.name.clone()).collect(),

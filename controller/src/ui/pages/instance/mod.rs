@@ -67,14 +67,15 @@ pub(super) async fn load(sources: &PageSources, name: &str, filters: Filters) ->
     let reach = Reachability::of(sources, &cache, instance, &filters).await;
     let mut infiniband = super::infiniband::load(sources, record.host.id.as_str()).await?.ports;
     infiniband.retain(|port| !port.partition.is_empty());
+    let (summary, _) = sources.site.summary_and_alerts(&record);
     Ok(InstancePage {
         id: instance.id.to_string(),
         name: instance.metadata.name.clone(),
         tenant: instance.tenant.clone(),
-        seen,
+        seen: seen.on(&summary),
         host: record.host.name.clone(),
         host_state: record.life.state.to_string(),
-        host_reason: clipped(&sources.site.summary_and_alerts(&record).0.headline, 600),
+        host_reason: clipped(&summary.headline, 600),
         rack: record.host.rack.clone().unwrap_or_default(),
         quarantined: record.is_quarantined(),
         created_at: instance.created_at.to_string(),
