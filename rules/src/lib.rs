@@ -30,8 +30,8 @@ pub use ir::{
     release_line::{extended_release, extends_line, stated_releases, with_release},
     signature::{ArgumentType, Impact, KnownAction, KnownArgument},
     site::{
-        BEFORE_WIPE, SHIPPED_DIR, SITE_ORDERS, STEP_RECORDS, is_step_progress, is_step_run, is_waiting_phase,
-        step_of_record,
+        BEFORE_WIPE, SHIPPED_DIR, SITE_ORDERS, STEP_RECORDS, StepTerms, is_step_progress, is_step_run,
+        is_waiting_phase, step_of_record,
     },
     snapshot::{
         ActionRecord, ActionStatus, Answer, Area, Attestation, Bmc, CauseNow, Consent, Credentials, Decommission,

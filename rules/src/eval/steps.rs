@@ -4,7 +4,7 @@ use crate::{
     eval::RuleSet,
     ir::{
         pack::{Arm, StateKind},
-        site::{Phase, SiteStep},
+        site::{Phase, SiteStep, StepTerms},
         snapshot::Snapshot,
         trace::{ArmResult, Decided},
     },
@@ -35,6 +35,8 @@ pub struct StepStatus<'a> {
     pub passes_after: Option<i64>,
     /// The host has waited at it for that long.
     pub is_time_up: bool,
+    /// These stand for its other ways to end.
+    pub terms: StepTerms,
 }
 
 impl RuleSet {
@@ -57,6 +59,7 @@ impl RuleSet {
                 is_open: !has_passed && step.applies.holds(&env) != Ok(false),
                 has_passed,
                 passes_after,
+                terms: step.terms,
                 is_time_up: waited.zip(passes_after).is_some_and(|(waited, limit)| waited >= limit),
             }
         });

@@ -3,6 +3,8 @@
 
 use std::{collections::BTreeSet, sync::Arc};
 
+use sha2::{Digest as _, Sha256};
+
 use crate::ir::{
     operators::Op,
     snapshot::{Area, Dpu, Fact, Snapshot, State},
@@ -176,6 +178,24 @@ impl Expr {
     pub(crate) fn walk(&self, visit: &mut impl FnMut(&Self)) {
         visit(self);
         self.children().iter().for_each(|child| child.walk(visit));
+    }
+
+    /// Returns a number that stands for its meaning, in which functions and the pack's values are filled in. It is stored,
+    /// so it leaves out all that depends on the rest of the pack.
+    pub(crate) fn fingerprint(&self) -> u64 {
+        let mut hasher = Sha256::new();
+        self.walk(&mut |node| {
+            let text = match node {
+                Self::Fact(FactRef { fact, depth }) => format!("{}.{} {depth}", fact.area, fact.name),
+                Self::Report(report, query) => format!("{} {query:?}", report.name),
+                Self::Each(quantifier, depth, _) => format!("{quantifier:?} {depth}"),
+                Self::If(_) => "if".to_owned(),
+                Self::Apply(op, _) => format!("{op:?}"),
+                leaf => format!("{leaf:?}"),
+            };
+            hasher.update(format!("{text} {};", node.children().len()));
+        });
+        hasher.finalize().first_chunk().copied().map_or(0, u64::from_be_bytes)
     }
 
     /// The number of its parts, members of list literals included.

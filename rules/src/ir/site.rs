@@ -72,6 +72,16 @@ pub fn is_waiting_phase(value: i64) -> bool {
     Phase::RUNNING.contains(&value)
 }
 
+/// Fingerprints of the ways in which a step can end beside its time limit. They tell whether other rules have changed those.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+#[non_exhaustive]
+pub struct StepTerms {
+    /// This stands for the conditions under which the step applies.
+    pub applies: u64,
+    /// This stands for the work order or the lasting condition by which a host passes it for good.
+    pub passes: u64,
+}
+
 /// A step of a site.
 #[derive(Debug)]
 pub(crate) struct SiteStep {
@@ -85,6 +95,7 @@ pub(crate) struct SiteStep {
     /// Its time limit in seconds. Only a step that waits has one.
     pub(crate) limit: Option<i64>,
     pub(crate) passes_at_limit: bool,
+    pub(crate) terms: StepTerms,
     /// The line that declares it.
     pub(crate) place: Place,
     /// This holds for the hosts that the step is for.

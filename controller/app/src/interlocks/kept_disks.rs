@@ -8,10 +8,10 @@
 //!
 //! **Steps.**
 //!
-//! 1. Before each decision, the reconciler stores which steps keep the disks, and under which rules.
-//! 2. Under the same rules, a step leaves that record when it passes or ends.
-//! 3. Under other rules, a step is *lost* if they lack it, if it no longer applies to the host, or once a
-//!    shortened limit is up. The host then stays where it is, so the step goes on if the rules bring it back.
+//! 1. Before each decision, the reconciler stores which steps keep the disks, and on which terms they began to.
+//! 2. A step leaves that record when it passes or ends on those terms.
+//! 3. A step is *lost* if the rules lack it or give it another way to pass, and once a changed condition or a shortened
+//!    limit would end it. The host then stays where it is, so the step goes on if the rules bring it back.
 //! 4. `sitectl host pass-step` takes a step out of the record.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -20,15 +20,16 @@ use fleet::{
     HostRecord, TypedFinding,
     declared::{End, Repair, Stored, Times},
 };
-use rules::{BEFORE_WIPE, Purpose, RuleSet, Snapshot, StepStatus};
+use rules::{BEFORE_WIPE, Purpose, RuleSet, Snapshot, StepStatus, StepTerms};
 use serde::{Deserialize, Serialize};
 
 /// The steps that keep a host's disks.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct KeptDisks {
     pub(crate) steps: BTreeSet<String>,
-    /// The hash of the rules under which they did so last.
-    rules: String,
+    /// Each had these terms when it began to keep them.
+    #[serde(default)]
+    terms: BTreeMap<String, StepTerms>,
     /// For those that have always passed at a limit, the longest one in seconds.
     limits: BTreeMap<String, i64>,
 }
@@ -61,16 +62,18 @@ impl KeptDisks {
             return Self::default();
         }
         let known = Self::known(record, rules, snapshot);
-        if !known.lost(rules, snapshot).is_empty() {
+        let statuses = before_wipe(rules, snapshot);
+        if !known.lost(&statuses).is_empty() {
             return known;
         }
-        let statuses = before_wipe(rules, snapshot);
         let deciding = rules.deciding_step(snapshot);
         let is_at_place = statuses.iter().any(|step| Some(step.name) == deciding);
         let keeping = statuses.iter().filter(|step| step.is_open && (is_at_place || known.steps.contains(step.name)));
         let steps = BTreeSet::from_iter(keeping.clone().map(|step| step.name.to_owned()));
+        let first_terms = |step: &StepStatus<'_>| known.terms.get(step.name).copied().unwrap_or(step.terms);
+        let terms = keeping.clone().map(|step| (step.name.to_owned(), first_terms(step))).collect();
         let limits = keeping.filter_map(|step| Some((step.name.to_owned(), known.promised_limit(step)?))).collect();
-        if steps.is_empty() { Self::default() } else { Self { steps, rules: rules.hash().to_owned(), limits } }
+        Self { steps, terms, limits }
     }
 
     /// Returns the steps that have kept the host's disks, and that do so no more under these rules.
@@ -78,7 +81,8 @@ impl KeptDisks {
         if !has_data(snapshot) {
             return Vec::new();
         }
-        Self::known(record, rules, snapshot).lost(rules, snapshot)
+        let known = Self::known(record, rules, snapshot);
+        if known.steps.is_empty() { Vec::new() } else { known.lost(&before_wipe(rules, snapshot)) }
     }
 
     /// Releases before 0.7.0 have stored nothing, and the rules can change with the first start after the upgrade. So
@@ -104,17 +108,20 @@ impl KeptDisks {
         if self.steps.contains(step.name) { Some(present.max(*self.limits.get(step.name)?)) } else { Some(present) }
     }
 
-    fn lost(&self, rules: &RuleSet, snapshot: &Snapshot) -> Vec<String> {
-        if self.steps.is_empty() {
-            return Vec::new();
-        }
-        let statuses = before_wipe(rules, snapshot);
-        let has_same_rules = self.rules == rules.hash();
-        let is_cut_short = |step: &StepStatus<'_>| step.is_time_up && self.promised_limit(step) != step.passes_after;
-        let is_intact =
-            |step: &StepStatus<'_>| !is_cut_short(step) && (has_same_rules || step.has_passed || step.is_open);
-        let goes_on = |name: &str| statuses.iter().any(|step| step.name == name && is_intact(step));
+    fn lost(&self, statuses: &[StepStatus<'_>]) -> Vec<String> {
+        let goes_on = |name: &str| statuses.iter().any(|step| step.name == name && self.is_intact(step));
         self.steps.iter().filter(|name| !goes_on(name)).cloned().collect()
+    }
+
+    /// True if a step keeps the disks, or has ended as it promised.
+    fn is_intact(&self, step: &StepStatus<'_>) -> bool {
+        if step.is_time_up && self.promised_limit(step) != step.passes_after {
+            return false;
+        }
+        let Some(promised) = self.terms.get(step.name) else { return step.is_open || step.has_passed };
+        // A pass cannot be taken back, so another way to it counts at once.
+        promised.passes == step.terms.passes
+            && (step.is_open || step.has_passed || promised.applies == step.terms.applies)
     }
 }
 

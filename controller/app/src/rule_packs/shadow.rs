@@ -98,17 +98,17 @@ fn removed_steps(now: &RuleSet, then: &RuleSet) -> Vec<String> {
     removed.map(in_words).collect()
 }
 
-/// Names each step before the wipe that would let its hosts go earlier.
+/// Names each step before the wipe that could let its hosts go earlier.
 fn shortened_steps(now: &RuleSet, then: &RuleSet) -> Vec<String> {
     let any_host = Snapshot::default();
     let before = now.step_statuses(&any_host);
     let mut warnings = Vec::new();
     for step in then.step_statuses(&any_host).iter().filter(|step| step.place == rules::BEFORE_WIPE) {
-        let Some(limit) = step.passes_after else { continue };
         let Some(former) = before.iter().find(|former| former.name == step.name) else { continue };
-        if former.passes_after.is_none_or(|former_limit| limit < former_limit) {
+        let is_shorter = step.passes_after.is_some_and(|limit| former.passes_after.is_none_or(|former| limit < former));
+        if is_shorter || step.terms != former.terms {
             warnings.push(format!(
-                "the step `{}` at `{}` passes earlier: hosts that wait at it now keep their disks, and are held then",
+                "the step `{}` at `{}` can end earlier: hosts that wait at it now keep their disks, and are held instead",
                 step.name, step.place
             ));
         }

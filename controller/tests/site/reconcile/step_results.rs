@@ -239,13 +239,58 @@ async fn a_limit_that_is_shortened_or_added_later_erases_nothing_when_it_is_up()
         refuse(&site, "no space").await.unwrap();
         let files = own_rules(&hour.replace("hours(1)", "seconds(2)"));
         let warnings = site.packs.apply(Proposal { files, force: true, ..Proposal::default() }).await.unwrap().warnings;
-        assert!(warnings.iter().any(|line| line.contains("`archive` at `before_wipe` passes earlier")), "{warnings:?}");
+        assert!(
+            warnings.iter().any(|line| line.contains("`archive` at `before_wipe` can end earlier")),
+            "{warnings:?}"
+        );
         site.request("retry", &[]).await.unwrap();
         reason(&site).await;
         tokio::time::sleep(std::time::Duration::from_secs(2)).await;
         assert_waits(&site, "sitectl host pass-step host-1 archive --erase").await;
         assert_eq!(site.state(1).await, "WaitingForCleanup/Init");
     }
+}
+
+#[tokio::test]
+async fn another_condition_or_order_erases_nothing_when_it_ends_the_step_later() {
+    let step = |value: &str, ending: &str| {
+        let order = if ending.contains("orders") { r#"action("site.archive");"# } else { "" };
+        let timeout = if ending.contains("timeout") { format!(r#"timeout("keep", {value});"#) } else { String::new() };
+        own_rules(&format!(
+            r#"{order} {timeout}
+            site_step("keep").at("before_wipe"){ending}.waits("Keeping").sla(days(2)).passes_at_limit();"#
+        ))
+    };
+    let for_a_time = r#".when(|h| h.state.elapsed < timeout("keep"))"#;
+    let until_label = |label: &str| format!(r#".passes_when(|h| "{label}=1" in h.host.labels)"#);
+    for (before, after) in [
+        (step("days(1)", for_a_time), step("seconds(3)", for_a_time)),
+        (step("days(1)", &until_label("ok")), step("days(1)", &until_label("other"))),
+        (step("days(1)", ""), step("days(1)", r#".orders("site.archive")"#)),
+    ] {
+        let site = released_under(before.clone()).await;
+        let warnings =
+            site.packs.apply(Proposal { files: after, force: true, ..Proposal::default() }).await.unwrap().warnings;
+        assert!(warnings.iter().any(|line| line.contains("can end earlier")), "{warnings:?}");
+        reason(&site).await;
+        label(&site, "other", "1").await;
+        tokio::time::sleep(std::time::Duration::from_secs(3)).await;
+        assert_waits(&site, "sitectl host pass-step host-1 keep --erase").await;
+        assert_eq!(orders(&site).await, [""; 0]);
+
+        apply(&site, before).await;
+        assert_waits(&site, "Keeping").await;
+    }
+}
+
+#[tokio::test]
+async fn a_step_whose_terms_are_unchanged_ends_by_them_under_other_rules() {
+    let step = r#"site_step("keep").at("before_wipe").passes_when(|h| "ok=1" in h.host.labels).waits("Keeping").sla(days(2));"#;
+    let site = released_under(own_rules(step)).await;
+    apply(&site, own_rules(&step.replace("Keeping", "Still keeping"))).await;
+    reason(&site).await;
+    label(&site, "ok", "1").await;
+    reach(&site, 1, "WaitingForCleanup/HostCleanup", settings).await;
 }
 
 #[tokio::test]

@@ -14,7 +14,7 @@ use crate::{
         operators::Op,
         pack::{Pack, Retained},
         signature::Impact,
-        site::{ON_REFUSAL, ONCE, SITE_ORDERS, STEP_RECORDS, SiteStep},
+        site::{ON_REFUSAL, ONCE, SITE_ORDERS, STEP_RECORDS, SiteStep, StepTerms},
         snapshot::State,
     },
     lang::declare::{Block, Declarations, Named, PlaceDecl, StepDecl, Use, VerbDecl},
@@ -374,6 +374,17 @@ fn described(step: &Step, decl: &StepDecl) -> SiteStep {
         record: step.record.clone(),
         limit,
         passes_at_limit: decl.passes_at_limit,
+        terms: StepTerms { applies: step.applies.expr.fingerprint(), passes: way_to_pass(step).fingerprint() },
         summary,
+    }
+}
+
+/// Returns what lets a host pass a step for good, beside its time limit and an operator.
+fn way_to_pass(step: &Step) -> Expr {
+    let Work::Waits(waiting) = &step.work else { return Expr::Bool(false) };
+    match (&waiting.lasting_condition, step.order()) {
+        (Some(condition), _) => Expr::clone(&condition.expr),
+        (None, Some(order)) if !waiting.has_condition => Expr::Text(order.name.clone()),
+        (None, _) => Expr::Bool(false),
     }
 }
