@@ -191,7 +191,7 @@ impl Disk {
         hardware::Disk {
             serial: shortened(&self.serial, MAX_TEXT_BYTES),
             model: first_of(["model", "name"]),
-            size_bytes: volumes.iter().map(|volume| volume.bytes).sum(),
+            size_bytes: machine.nominal_bytes(volumes.iter().map(|volume| volume.bytes).sum()),
             interface: format!("{:?}", self.interface).to_lowercase(),
             device: self.name.clone(),
             firmware: first_of(["firmware_rev", "rev"]),

@@ -52,6 +52,11 @@ pub(crate) trait System: Send + Sync {
         false
     }
 
+    /// Returns the size that block devices of so many bytes stand for. A simulated drive is a small file.
+    fn nominal_bytes(&self, bytes: u64) -> u64 {
+        bytes
+    }
+
     fn read(&self, file: &Path) -> Option<Vec<u8>> {
         fs::read(file).ok()
     }
@@ -187,6 +192,10 @@ impl Machine {
 
     pub(crate) fn is_simulated(&self) -> bool {
         self.system.is_simulated()
+    }
+
+    pub(crate) fn nominal_bytes(&self, bytes: u64) -> u64 {
+        self.system.nominal_bytes(bytes)
     }
 
     pub(crate) fn pause(&self, seconds: u64) {

@@ -53,6 +53,11 @@ impl Identity {
         })
     }
 
+    /// Returns true if it has Security Send and Security Receive.
+    pub(crate) fn has_security_commands(self) -> bool {
+        self.commands & 1 != 0
+    }
+
     pub(crate) fn can_format(self) -> bool {
         self.commands & 0b10 != 0
     }

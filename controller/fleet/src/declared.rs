@@ -29,6 +29,7 @@ pub const ALL: &[Declaration] = &[
     Declaration::of(&hardware::HardwareSummary::FINDING),
     Declaration::of(&hardware::KnownFaults::FINDING),
     Declaration::of(&hardware::KnownDetectors::FINDING),
+    Declaration::of(&hardware::GpuSerials::FINDING),
     Declaration::of(&hardware::KnownParts::FINDING),
     Declaration::of(&hardware::MissingParts::FINDING),
     Declaration::of(&hardware::Standing::FINDING),

@@ -43,7 +43,8 @@ pub use config::{
     NicoAgent, OthersFulfil, ReplayLimits, ServerUrl, TenantSettings, Timing, Tls, VirtualFunctions, has_password,
 };
 pub use config::{
-    InterlockSettings, ManagementDhcp, ManagementSubnet, Notifications, RolloutSettings, SensorSettings, WipeSettings,
+    InterlockSettings, KnownLimit, ManagementDhcp, ManagementSubnet, Notifications, RolloutSettings, SensorSettings,
+    WipeSettings,
 };
 pub use ids::{ExtensionServiceId, IbPartitionId, InstanceId, VpcId, VpcPrefixId};
 pub use natural_order::natural_key;

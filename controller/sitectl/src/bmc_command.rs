@@ -4,13 +4,14 @@ use std::time::SystemTime;
 
 use clap::Subcommand;
 use proto::site::{
-    AcceptBmcKeyRequest, BmcKey, BmcLoginRequest, HostEvent, HostRef, ListBmcKeysRequest, ListHostsRequest,
+    AcceptBmcAccountsRequest, AcceptBmcKeyRequest, BmcKey, BmcLoginRequest, HostEvent, HostRef, ListBmcKeysRequest,
+    ListHostsRequest,
 };
 use rules::Purpose;
 use types::one_line;
 
 use crate::{
-    bmc_check,
+    bmc_accounts, bmc_check,
     connect::{Controller, ControllerArgs},
     failure::Failure,
     output::{Format, ago, table},
@@ -50,7 +51,15 @@ pub(crate) enum SiteCommand {
     #[command(after_help = "Example:\n  sitectl bmc accept-accounts host-3 --reason 'deleted the new account'")]
     AcceptAccounts {
         /// The host, by machine id or name
-        host: String,
+        #[arg(required_unless_present = "selector")]
+        host: Option<String>,
+        /// All hosts that match, as in `host list`, and have no other change than that of `--account`
+        #[arg(long, short = 'l', conflicts_with = "host", requires = "accounts")]
+        #[arg(value_parser = clap::builder::NonEmptyStringValueParser::new())]
+        selector: Option<String>,
+        /// Accepts a host only if no other account has changed than these
+        #[arg(long = "account", value_name = "NAME")]
+        accounts: Vec<String>,
     },
     /// Prints the address, user and password of a BMC; the audit log records that
     #[command(after_help = "Example:\n  sitectl bmc login host-3 --reason 'opening its web page'")]
@@ -108,9 +117,17 @@ async fn run_at_site(command: SiteCommand, mut controller: Controller, format: F
                 trusted => format!("the BMC of {} is trusted with {trusted}", one_line(&key.machine)),
             })
         }
-        SiteCommand::AcceptAccounts { host } => {
-            let request = HostRef { host };
-            controller.site.accept_bmc_accounts(request.clone()).await.map_err(failure)?;
+        SiteCommand::AcceptAccounts { host: None, selector, accounts } => {
+            bmc_accounts::accept_on_many(controller, selector.unwrap_or_default(), &accounts, format).await
+        }
+        SiteCommand::AcceptAccounts { host: Some(host), accounts, .. } => {
+            let request = HostRef { host: host.clone() };
+            if accounts.is_empty() {
+                controller.site.accept_bmc_accounts(request.clone()).await.map_err(failure)?;
+            } else {
+                let named = AcceptBmcAccountsRequest { host, only: accounts };
+                controller.site.accept_named_bmc_accounts(named).await.map_err(failure)?;
+            }
             format.answer(&request, |request| {
                 format!(
                     "the BMC of {} is read again: each account of the alert that it still has is then trusted",

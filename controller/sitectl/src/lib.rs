@@ -11,6 +11,7 @@ mod arguments;
 mod backup;
 mod bearer;
 mod bmc;
+mod bmc_accounts;
 mod bmc_check;
 mod bmc_command;
 mod claim;

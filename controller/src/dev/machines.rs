@@ -31,6 +31,8 @@ const LEAK: &str = "leak";
 const FAILING_DRIVE: &str = "failing-drive";
 /// This directory has a file for each host whose BMC has an account of a tenant.
 const NEW_ACCOUNT: &str = "new-account";
+/// This directory has a file for each host whose firmware gets new accounts at each boot.
+const FIRMWARE_ACCOUNTS: &str = "uefi-accounts";
 /// The place of the host whose drive fails from the start, in a site that has so many.
 const FAILING_HOST: usize = 5;
 
@@ -222,7 +224,8 @@ impl Machines {
         let leak = directory.join(LEAK);
         let drive = directory.join(FAILING_DRIVE);
         let account = directory.join(NEW_ACCOUNT);
-        [&leak, &drive, &account].into_iter().try_for_each(std::fs::create_dir_all)?;
+        let firmware = directory.join(FIRMWARE_ACCOUNTS);
+        [&leak, &drive, &account, &firmware].into_iter().try_for_each(std::fs::create_dir_all)?;
         FAULT_DIRECTORIES.into_iter().try_for_each(|name| std::fs::create_dir_all(directory.join(name)))?;
         self.failing().iter().try_for_each(|host| std::fs::write(drive.join(&host.machine.name), ""))?;
         let machines: Vec<_> = self.hosts.iter().chain([&self.spare_host]).map(|host| host.machine.clone()).collect();
@@ -230,13 +233,14 @@ impl Machines {
             let names = |directory: &Path| -> BTreeSet<_> {
                 std::fs::read_dir(directory).into_iter().flatten().flatten().map(|file| file.file_name()).collect()
             };
-            let mut before: [BTreeSet<_>; 3] = Default::default();
+            let mut before: [BTreeSet<_>; 4] = Default::default();
             loop {
-                let now = [names(&leak), names(&drive), names(&account)];
+                let now = [names(&leak), names(&drive), names(&account), names(&firmware)];
                 for Machine { name, bmc, .. } in machines.iter().filter(|_| now != before) {
                     bmc.set_leak(now[0].contains(OsStr::new(name)));
                     bmc.set_drive_failing(now[1].contains(OsStr::new(name)));
                     bmc.set_intruder(now[2].contains(OsStr::new(name)));
+                    bmc.set_firmware_accounts(now[3].contains(OsStr::new(name)));
                 }
                 before = now;
                 tokio::time::sleep(POLL_INTERVAL).await;

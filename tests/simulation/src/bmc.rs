@@ -434,7 +434,10 @@ impl BmcClient for Bmcs {
     async fn accounts(&self, access: &Access) -> BmcResult<Vec<Account>> {
         let accounts = |machine: &mut Machine| {
             let names = [access.username.as_str()].into_iter().chain(machine.has_foreign_account.then_some("intruder"));
-            names.map(|name| Account::new(name, "Administrator")).collect()
+            // Every other BMC makes an account for its host's firmware at each start, as that of a GB200 does.
+            let of_firmware = access.url.bytes().map(u32::from).sum::<u32>().is_multiple_of(2);
+            let of_firmware = of_firmware.then(|| format!("firmware{}", machine.boots));
+            names.chain(of_firmware.as_deref()).map(|name| Account::new(name, "Administrator")).collect()
         };
         self.ask(access, "reading its accounts", accounts).await
     }

@@ -151,10 +151,16 @@ async fn an_account_that_a_tenant_leaves_on_the_bmc_withholds_the_host_until_an_
     shows(&dev, "host list --state Assigned/Ready -o name", "host-3").await?;
     let account = dev.directory().join("new-account/host-3");
     fs::write(&account, "")?;
+    // The accounts that the host's firmware makes at each boot are never named.
+    fs::write(dev.directory().join("uefi-accounts/host-3"), "")?;
     dev.must("instance delete web")?;
     passes(&dev, "host-3", "WaitingForCleanup").await?;
     let (is_created, said) = dev.sitectl("instance create --host host-3 --vpc blue --name next")?;
-    ensure!(!is_created && said.contains("`intruder` is new (Administrator)"), "{said}");
+    ensure!(!is_created && said.contains("changed: `intruder` is new (Administrator)"), "{said}");
+    ensure!(said.matches("is new").count() == said.matches("`intruder`").count(), "{said}");
+    let said = dev.must("bmc accept-accounts --selector name=host-3 --account monitor")?;
+    ensure!(said.contains("left out host-3: more has changed"), "{said}");
+    ensure!(!dev.sitectl("bmc accept-accounts host-3 --account monitor")?.0, "another account was accepted");
 
     fs::remove_file(&account)?;
     dev.must("bmc accept-accounts host-3")?;

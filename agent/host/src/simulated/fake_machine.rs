@@ -258,6 +258,10 @@ impl System for FakeMachine {
 
     fn pause(&self, _: Duration) {}
 
+    fn nominal_bytes(&self, bytes: u64) -> u64 {
+        if bytes == 0 { 0 } else { DRIVE_BYTES }
+    }
+
     fn is_simulated(&self) -> bool {
         true
     }

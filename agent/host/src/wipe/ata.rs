@@ -3,6 +3,8 @@
 use anyhow::{Context, Result, ensure};
 
 use super::{
+    answer::Answer,
+    capacity::QUESTION,
     job::{Background, Job},
     method::{Method, Sanitize},
 };
@@ -27,6 +29,8 @@ struct Features {
     sanitize: [bool; 3],
     /// The drive supports a device configuration overlay (DCO), which can hide sectors.
     has_overlay: bool,
+    /// The drive supports a host protected area or its successor, the accessible max address.
+    has_max_address: bool,
     /// These are the lines of the section `Security`, with single spaces between their words.
     security: Vec<String>,
 }
@@ -39,6 +43,8 @@ impl Features {
         Ok(Self {
             sanitize: ["CRYPTO_SCRAMBLE_EXT", "BLOCK_ERASE_EXT", "OVERWRITE_EXT"].map(|name| text.contains(name)),
             has_overlay: text.contains("Device Configuration Overlay"),
+            // hdparm has no name for the successor, and prints its word and bit.
+            has_max_address: text.contains("Host Protected Area") || text.contains("119[8]"),
             security: security.map(|line| line.split_whitespace().collect::<Vec<_>>().join(" ")).collect(),
         })
     }
@@ -54,15 +60,12 @@ impl Features {
         words.filter_map(|word| word.strip_suffix("min")?.parse::<u64>().ok()).max().unwrap_or(0) * 60
     }
 
-    /// Returns the drive's methods, the strongest first. Only a sanitize and an enhanced erase reach hidden sectors.
-    fn methods(&self, has_hidden_sectors: bool) -> Vec<Method> {
+    /// Returns the drive's methods, the strongest first.
+    fn methods(&self) -> Vec<Method> {
         let mut methods: Vec<Method> = Sanitize::offered(self.sanitize).map(Method::AtaSanitize).collect();
         let can_erase = self.security_is("supported");
         if can_erase && self.security_is("supported: enhanced erase") {
             methods.push(Method::AtaSecureErase { enhanced: true });
-        }
-        if has_hidden_sectors {
-            return methods;
         }
         if can_erase {
             methods.push(Method::AtaSecureErase { enhanced: false });
@@ -73,9 +76,12 @@ impl Features {
 }
 
 /// Waits for an earlier sanitize, unlocks the drive, and exposes its hidden sectors. Returns its methods, the strongest
-/// first.
-pub(super) fn prepare(job: &Job) -> Result<Vec<Method>> {
-    let features = Features::read(job)?;
+/// first, and whether it still hides sectors.
+pub(super) fn prepare(job: &Job) -> Result<(Vec<Method>, Answer)> {
+    let features = match Features::read(job) {
+        Ok(features) => features,
+        Err(error) => return Ok((vec![Method::Overwrite], Answer::of(Err(error))?)),
+    };
     if features.sanitize.contains(&true) {
         // A sanitize goes on after a power cut. Its result does not matter, as another erase follows.
         job.tolerate("get its sanitize status", await_sanitize(job)).context("an earlier sanitize")?;
@@ -84,11 +90,7 @@ pub(super) fn prepare(job: &Job) -> Result<Vec<Method>> {
         unlock(job, &features)?;
         job.rescan()?;
     }
-    let has_hidden_sectors = !reveal_sectors(job, &features)?;
-    let can_erase_hidden = features.sanitize.contains(&true)
-        || (features.security_is("supported: enhanced erase") && !features.security_is("frozen"));
-    ensure!(!has_hidden_sectors || can_erase_hidden, "has a host protected area, and no method that erases it");
-    Ok(features.methods(has_hidden_sectors))
+    Ok((features.methods(), reveal_sectors(job, &features)?))
 }
 
 /// Removes the drive's password by trying the known ones. A drive allows five wrong passwords between power cycles.
@@ -108,7 +110,7 @@ fn unlock(job: &Job, features: &Features) -> Result<()> {
 /// Tries the strongest secure erase that the site accepts, with the empty master password. At the security level
 /// "maximum", the master password cannot unlock a drive, but its erase removes the user password.
 fn erase_as_master(job: &Job, features: &Features) -> Result<()> {
-    let accepted = features.methods(false).into_iter().filter(|method| job.order.accepts(*method));
+    let accepted = features.methods().into_iter().filter(|method| job.order.accepts(*method));
     for method in accepted {
         if let Method::AtaSecureErase { enhanced } = method {
             job.tolerate("erase it as its master", erase_unit(job, features, EMPTY_MASTER, enhanced))?;
@@ -118,44 +120,66 @@ fn erase_as_master(job: &Job, features: &Features) -> Result<()> {
     Ok(())
 }
 
-/// Removes a host protected area and an overlay. Returns whether the kernel then reaches all sectors. A drive whose
-/// sector counts cannot be read is taken to hide none.
-fn reveal_sectors(job: &Job, features: &Features) -> Result<bool> {
-    let report = |option: &str| {
-        job.tolerate("look for hidden sectors", job.run("hdparm", &[option, &job.device]))
-            .map(Option::unwrap_or_default)
-    };
-    let Some((visible, native)) = max_sectors(&report("-N")?) else { return Ok(true) };
+/// Removes a host protected area and an overlay. Returns whether the drive still hides sectors from the kernel.
+fn reveal_sectors(job: &Job, features: &Features) -> Result<Answer> {
+    match Answer::of(remove_limits(job, features))? {
+        Answer::Unknown(reason) if !features.has_max_address && !features.has_overlay => {
+            // The drive lists no feature that could hide a sector.
+            job.note_unknown(QUESTION, &reason);
+            Ok(Answer::No)
+        }
+        answer => Ok(answer),
+    }
+}
+
+fn remove_limits(job: &Job, features: &Features) -> Result<Answer> {
+    let (visible, native) = max_sectors(&job.run("hdparm", &["-N", &job.device])?)
+        .context("hdparm -N shows no plausible count, as behind a controller that returns no ATA registers")?;
     if visible < native {
         job.say(format_args!("removing a host protected area of {} sectors", native - visible));
         job.tolerate("remove it", job.run("hdparm", &["-N", &format!("p{native}"), &job.device]))?;
+        job.rescan()?;
+        if !kernel_reaches(job, native) {
+            return Ok(Answer::Yes("has a host protected area".to_owned()));
+        }
     }
-    let real = if features.has_overlay { real_sectors(&report("--dco-identify")?, native) } else { native };
+    if !features.has_overlay {
+        return Ok(Answer::No);
+    }
+    let real = real_sectors(&job.run("hdparm", &["--dco-identify", &job.device])?, native)
+        .context("hdparm --dco-identify shows no plausible count")?;
     if native < real {
         job.say(format_args!("removing an overlay that hides {} sectors", real - native));
         job.tolerate("remove it", job.run("hdparm", &[CONFIRMED, "--dco-restore", &job.device]))?;
+        job.rescan()?;
+        if !kernel_reaches(job, real) {
+            return Ok(Answer::Yes("has an overlay that hides sectors".to_owned()));
+        }
     }
-    if visible >= real {
-        return Ok(true);
-    }
-    job.rescan()?;
-    Ok(job.volumes().iter().all(|volume| volume.bytes >= real.saturating_mul(volume.sector_bytes)))
+    Ok(Answer::No)
 }
 
-/// Parses the visible and the native sector count from the output of `hdparm -N`. Returns `None` for 0/1, which hdparm
-/// prints if the controller returns no registers.
+fn kernel_reaches(job: &Job, sectors: u64) -> bool {
+    matches!(&job.volumes()[..], [volume] if volume.bytes >= sectors.saturating_mul(volume.sector_bytes))
+}
+
+/// Parses the visible and the native sector count from the output of `hdparm -N`. Returns `None` if they cannot be true:
+/// behind a controller that returns no registers, hdparm succeeds, and prints a native count of 1.
 fn max_sectors(text: &str) -> Option<(u64, u64)> {
     let (visible, native) = text.split_once("= ")?.1.split_once(',')?.0.split_once('/')?;
     let visible: u64 = visible.parse().ok()?;
     let native: u64 = native.parse().ok()?;
-    if visible > 0 { Some((visible, native)) } else { None }
+    if (1..=native).contains(&visible) { Some((visible, native)) } else { None }
 }
 
-/// Parses the sector count from the output of `hdparm --dco-identify`. Returns `native` if the count is missing or
-/// implausible, since some controllers return nonsense.
-fn real_sectors(text: &str, native: u64) -> u64 {
-    let reported = text.lines().find_map(|line| line.trim().strip_prefix("Real max sectors: ")?.parse().ok());
-    reported.filter(|sectors| (native.saturating_add(2)..1 << 40).contains(sectors)).unwrap_or(native)
+/// Parses the sector count from the output of `hdparm --dco-identify`. Returns `None` if the count is missing or
+/// implausible, since some controllers return nonsense. Versions of hdparm differ by one sector.
+fn real_sectors(text: &str, native: u64) -> Option<u64> {
+    let reported: u64 = text.lines().find_map(|line| line.trim().strip_prefix("Real max sectors: ")?.parse().ok())?;
+    if reported.abs_diff(native) <= 1 {
+        return Some(native);
+    }
+    if (native..1 << 40).contains(&reported) { Some(reported) } else { None }
 }
 
 /// Fails if the drive would lock itself at its next start.
@@ -179,8 +203,7 @@ fn remove_password(job: &Job, password: Password) -> Result<()> {
 /// Runs SECURITY ERASE UNIT. Its timeout is generous, since the command reports no progress and drives' estimates are
 /// often too short.
 fn erase_unit(job: &Job, features: &Features, password: Password, enhanced: bool) -> Result<()> {
-    let bytes = job.volumes().iter().map(|volume| volume.bytes).sum();
-    let secs = job.order.limit_by_size(bytes, ERASE_MEGABYTES_PER_SEC).max(2 * features.erase_secs());
+    let secs = job.order.limit_by_size(job.addressable_bytes(), ERASE_MEGABYTES_PER_SEC).max(2 * features.erase_secs());
     security(job, secs, if enhanced { "--security-erase-enhanced" } else { "--security-erase" }, password)
 }
 
@@ -206,7 +229,11 @@ pub(super) fn sanitize(job: &Job, kind: Sanitize) -> Result<()> {
     };
     job.run("hdparm", &[&[CONFIRMED][..], action, &[&job.device]].concat())?;
     let status = await_sanitize(job)?;
-    ensure!(status.contains("Completed Without Error"), "the drive reports no success: {}", shortened(&status, 200));
+    ensure!(
+        status.contains("Completed Without Error"),
+        "the drive reports no success, or its controller returns no ATA registers: {}",
+        shortened(&status, 200)
+    );
     Ok(())
 }
 

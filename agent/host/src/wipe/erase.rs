@@ -3,7 +3,9 @@
 use anyhow::{Context, Result, bail, ensure};
 
 use super::{
+    answer::Answer,
     ata,
+    capacity::{self, NO_METHOD, Offer},
     job::{Job, Stalled},
     method::{Method, names},
     nvme, nvme_format, opal,
@@ -29,15 +31,24 @@ pub(super) fn wipe(job: &Job) {
 
 /// Returns the number of verified samples. If the drive's TCG locking is turned on, any error says so.
 fn check_locking_and_erase(job: &Job) -> Result<u32> {
-    match opal::check(job)? {
-        Some(locking_advice) => try_methods(job).context(locking_advice),
-        None => try_methods(job),
+    let first_locking = opal::read(job)?;
+    opal::refuse_if_on(job, &first_locking)?;
+    let prepared = prepare(job);
+    // A drive does not answer while an earlier sanitize runs, which the preparation has waited for.
+    let is_worth_asking_again = prepared.is_ok() && matches!(first_locking, Answer::Unknown(_));
+    let locking = if is_worth_asking_again { opal::read(job)? } else { first_locking };
+    let erased = prepared.and_then(|offer| {
+        opal::refuse_unless_off(job, &locking)?;
+        try_methods(job, offer)
+    });
+    match locking {
+        Answer::Yes(advice) if !job.order.refuses_locking => erased.context(advice),
+        _ => erased,
     }
 }
 
 /// Tries the accepted methods, the strongest first, until one passes. Returns the number of verified samples.
-fn try_methods(job: &Job) -> Result<u32> {
-    let offered = prepare(job)?;
+fn try_methods(job: &Job, Offer { methods: offered, suspicion }: Offer) -> Result<u32> {
     let mut failures = Vec::new();
     for method in job.order.choose(&offered)? {
         job.record.begin(method);
@@ -45,7 +56,7 @@ fn try_methods(job: &Job) -> Result<u32> {
         match erase_and_verify(job, method) {
             Ok(verified_samples) => {
                 blank_ends(job).context("is erased, but its ends cannot be blanked")?;
-                job.record.describe(job.disk.describe(&job.machine));
+                job.record.describe(job.disk.describe_by_kernel(&job.machine));
                 job.say(format_args!("wiped by {method}, {verified_samples} samples verified"));
                 return Ok(verified_samples);
             }
@@ -56,6 +67,9 @@ fn try_methods(job: &Job) -> Result<u32> {
     let unaccepted: Vec<Method> = offered.into_iter().filter(|method| !job.order.accepts(*method)).collect();
     if !unaccepted.is_empty() {
         failures.insert(0, format!("no method is left, as the site does not accept {}", names(&unaccepted)));
+    }
+    if let Some(suspicion) = suspicion {
+        failures.insert(0, format!("{suspicion}, {NO_METHOD}"));
     }
     bail!("{}", failures.join("; "))
 }
@@ -71,15 +85,16 @@ fn note_failure(job: &Job, method: Method, error: &anyhow::Error) -> String {
     shortened(&format!("{method}: {reason}"), MAX_FAILURE_BYTES)
 }
 
-/// Undoes what an interrupted wipe or a tenant has left. Returns the methods that suit the drive, the strongest first,
-/// whether or not the site accepts them.
-fn prepare(job: &Job) -> Result<Vec<Method>> {
-    match job.disk.interface {
-        Interface::Nvme => nvme::prepare(job),
-        Interface::Sata => ata::prepare(job),
-        Interface::Sas | Interface::Scsi => scsi::prepare(job),
-        Interface::Virtio | Interface::Other => Ok(vec![Method::Overwrite]),
-    }
+/// Undoes what an interrupted wipe or a tenant has left. Returns the methods that are enough for the drive, whether or
+/// not the site accepts them.
+fn prepare(job: &Job) -> Result<Offer> {
+    let (methods, hidden) = match job.disk.interface {
+        Interface::Nvme => nvme::prepare(job)?,
+        Interface::Sata => ata::prepare(job)?,
+        Interface::Sas | Interface::Scsi => scsi::prepare(job)?,
+        Interface::Virtio | Interface::Other => (vec![Method::Overwrite], Answer::No),
+    };
+    capacity::covering(job, methods, hidden)
 }
 
 /// Writes markers, erases the disk, and checks that the markers are gone. Returns the number of verified samples.
@@ -89,7 +104,7 @@ fn erase_and_verify(job: &Job, method: Method) -> Result<u32> {
         check_other_paths(job, volume, markers)?;
     }
     erase(job, method)?;
-    if job.disk.interface == Interface::Sata {
+    if matches!(method, Method::AtaSanitize(_) | Method::AtaSecureErase { .. }) {
         ata::check_no_password(job)?;
     }
     marked.iter().map(|(volume, markers)| open(job, volume, false)?.verify_erased(markers)).sum()
@@ -126,12 +141,15 @@ fn mark(job: &Job) -> Result<Vec<(Volume, Markers)>> {
 }
 
 /// Fails if another path to the disk lacks the markers: it leads to a second drive that only claims the same identity.
-/// A path that cannot be read is skipped, since it may be on standby.
+/// A path that cannot be read is only recorded, since it may be on standby.
 fn check_other_paths(job: &Job, volume: &Volume, markers: &Markers) -> Result<()> {
     for name in &job.disk.other_paths {
         let path = open(job, &Volume { name: name.clone(), ..volume.clone() }, false);
         let is_marked = job.tolerate("read its other path", path.and_then(|blocks| blocks.has(markers)))?;
-        ensure!(is_marked != Some(false), "{name} has the same serial and WWID, but is another drive");
+        match is_marked {
+            Some(is_marked) => ensure!(is_marked, "{name} has the same serial and WWID, but is another drive"),
+            None => job.note_unknown(&format!("whether {name} is the same drive"), "it cannot be read"),
+        }
     }
     Ok(())
 }

@@ -3,8 +3,9 @@
 use std::{collections::BTreeSet, fmt, fs, io, time::Instant};
 
 use anyhow::{Result, ensure};
+use proto::hardware::KnownLimit;
 
-use super::{order::Order, record::Record};
+use super::{answer::Answer, order::Order, record::Record};
 use crate::{
     disks::{Disk, Interface, Volume},
     machine::{Machine, Output},
@@ -47,18 +48,56 @@ pub(super) struct Job {
     /// This is the path of the disk's node in `/dev`.
     pub(super) device: String,
     pub(super) order: Order,
+    /// The site accepts this of the disk's model.
+    pub(super) known_limit: KnownLimit,
     pub(super) record: Record,
 }
 
 impl Job {
     pub(super) fn new(machine: &Machine, disk: Disk, order: &Order) -> Self {
-        let record = Record::new(disk.describe_by_kernel(machine), order.stall_secs);
-        Self { machine: machine.clone(), device: machine.device(&disk.name), disk, order: order.clone(), record }
+        let described = disk.describe_by_kernel(machine);
+        let known_limit = order.known_limit(&described.model);
+        let record = Record::new(described, order.stall_secs);
+        Self {
+            machine: machine.clone(),
+            device: machine.device(&disk.name),
+            disk,
+            order: order.clone(),
+            known_limit,
+            record,
+        }
     }
 
     /// Logs a message under the disk's serial and name.
     pub(super) fn say(&self, message: impl fmt::Display) {
         self.machine.log(format_args!("disk {} ({}): {message}", self.disk.serial, self.disk.name));
+    }
+
+    /// Logs and records that a question, such as "whether it is locked", has got no answer.
+    pub(super) fn note_unknown(&self, question: &str, reason: &str) {
+        self.say(format_args!("it is not known {question}: {reason}"));
+        self.record.note_unknown(&format!("{question} ({reason})"));
+    }
+
+    /// Returns what has to be assumed of the drive, unless that is nothing bad. No answer counts as a yes, except for a
+    /// model of which the site accepts that.
+    pub(super) fn suspicion(&self, question: &str, answer: Answer) -> Option<String> {
+        match answer {
+            Answer::No => None,
+            Answer::Yes(description) => {
+                self.say(&description);
+                Some(description)
+            }
+            Answer::Unknown(reason) => {
+                self.note_unknown(question, &reason);
+                if self.known_limit.unanswered { None } else { Some(format!("does not tell {question}")) }
+            }
+        }
+    }
+
+    /// Returns the size that the host can address now.
+    pub(super) fn addressable_bytes(&self) -> u64 {
+        self.disk.describe_by_kernel(&self.machine).size_bytes
     }
 
     /// Logs an error and makes it the disk's result, unless the disk has a result already.

@@ -6,6 +6,7 @@
 //!
 //! - Markers were written to each of its volumes, and read back, before the erase.
 //! - An erase method that the site accepts has ended without an error.
+//! - That method reaches hidden capacity, unless the drive has said that it hides none.
 //! - No marker is left on any volume.
 //! - Both ends of each volume were then zeroed, and read back as zeros.
 //!
@@ -21,8 +22,8 @@
 //! # Order of steps
 //!
 //! 1. Check the drive's TCG locking. If it is turned on and the site refuses that, the disk fails.
-//! 2. Prepare the drive: wait for an earlier sanitize, remove locks, and expose hidden capacity. If an NVMe or SATA
-//!    drive is found to keep some capacity hidden, drop the methods that do not reach it.
+//! 2. Prepare the drive: wait for an earlier sanitize, remove locks, and expose hidden capacity. If the drive keeps some
+//!    hidden, or does not tell, drop the methods that do not reach it. Repeat step 1 if that has got no answer.
 //! 3. Take the strongest method that is left and that the site accepts. Write the markers, erase, and verify.
 //! 4. If that fails, repeat step 3 with the next method. A stall ends the wipe instead, since the drive is still busy.
 //! 5. Zero both ends of each volume, and record the success.
@@ -37,8 +38,10 @@
 //! | File | Purpose |
 //! |---|---|
 //! | `erase.rs` | Runs the steps above for one disk. Read it first. |
+//! | `answer.rs` | Holds the three answers of a probe: yes, no and unknown. |
+//! | `capacity.rs` | Drops the methods that would miss hidden capacity. |
 //! | `method.rs` | Names the erase methods. |
-//! | `order.rs` | Holds the site's policy: the accepted methods, the stall timeout, and the rule on TCG locking. |
+//! | `order.rs` | Holds the site's policy: the accepted methods, the stall timeout, and what it tolerates of drives. |
 //! | `job.rs` | Runs programs and polls the drive for those steps, within time limits. |
 //! | `record.rs` | Shares a disk's progress and result between its thread and the thread that reports. |
 //! | `opal.rs` | Detects TCG locking. |
@@ -50,7 +53,9 @@
 //!
 //! [`crate::blocks`] writes and verifies the markers, and [`crate::disks`] decides which devices are disks.
 
+mod answer;
 mod ata;
+mod capacity;
 mod erase;
 mod job;
 mod method;

@@ -9,6 +9,8 @@ use anyhow::{Context, Result, anyhow, ensure};
 use serde::Deserialize;
 
 use super::{
+    answer::Answer,
+    capacity::nearly,
     job::{Job, Stalled},
     method::Method,
     nvme_format::{self, identify},
@@ -19,9 +21,9 @@ use crate::nvme::{BINARY, Identity, Namespace};
 const UNALLOCATABLE_PART: u64 = 10_000;
 const MIB: u64 = 1 << 20;
 
-/// Attaches all namespaces, makes them writable, and formats or replaces them where that is needed. If it finds that
-/// some capacity stays out of the host's reach, it returns a message that says so.
-pub(super) fn restore(job: &Job, identity: Identity) -> Result<Option<String>> {
+/// Attaches all namespaces, makes them writable, and formats or replaces them where that is needed. Returns whether
+/// some capacity stays out of the host's reach.
+pub(super) fn restore(job: &Job, identity: Identity) -> Result<Answer> {
     let mut ids = attach_all(job, identity)?;
     make_writable(job, identity, &ids.attached)?;
 
@@ -37,19 +39,31 @@ pub(super) fn restore(job: &Job, identity: Identity) -> Result<Option<String>> {
         ids = Ids::read(job, identity)?;
         if !is_replaced {
             make_plain(job, identity, &ids.attached)?;
-            let unallocated = identify(job)?.unallocated_bytes;
-            if unallocated > identity.total_bytes / 100 {
-                return Ok(Some(format!("has {unallocated} bytes outside its namespaces")));
-            }
         }
     }
 
     ensure!(!ids.all.is_empty(), "has no namespace, and tells no capacity for a new one");
     let are_shown = job.wait_until(|| Ok(job.volumes().len() >= ids.all.len()))?;
     if !are_shown {
-        return Ok(Some("has a namespace that cannot be attached or read".to_owned()));
+        return Ok(Answer::Yes("has a namespace that cannot be attached or read".to_owned()));
     }
-    Ok(None)
+    if !identity.manages_namespaces() {
+        return Ok(Answer::No);
+    }
+    Answer::of(unallocated_capacity(job))
+}
+
+/// Asks for the capacity outside all namespaces, which can have the data of deleted ones.
+fn unallocated_capacity(job: &Job) -> Result<Answer> {
+    let Identity { total_bytes, unallocated_bytes, .. } = identify(job)?;
+    let capacity = total_bytes.max(job.addressable_bytes());
+    if unallocated_bytes > capacity - nearly(capacity) {
+        return Ok(Answer::Yes(format!("has {unallocated_bytes} bytes outside its namespaces")));
+    }
+    if total_bytes == 0 {
+        return Ok(Answer::unknown("it manages namespaces, but reports no capacity"));
+    }
+    Ok(Answer::No)
 }
 
 /// Tries to attach each detached namespace, and returns the ids as they are afterwards.
@@ -239,11 +253,6 @@ fn create_and_attach(job: &Job, identity: Identity) -> Result<()> {
     let is_shown = job.wait_until(|| Ok(matches!(&job.volumes()[..], [volume] if volume.bytes >= nearly(bytes))))?;
     ensure!(is_shown, "the new namespace does not appear");
     Ok(())
-}
-
-/// Returns 99 % of a size.
-fn nearly(bytes: u64) -> u64 {
-    bytes - bytes / 100
 }
 
 /// Makes the largest namespace that the drive allows, and returns its size.

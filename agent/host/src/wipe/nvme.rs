@@ -3,6 +3,7 @@
 use anyhow::{Context, Result, ensure};
 
 use super::{
+    answer::Answer,
     job::{Background, Job},
     method::{Method, Sanitize},
     namespaces,
@@ -10,11 +11,11 @@ use super::{
 };
 use crate::nvme::{BINARY, Identity, SanitizeLog, SanitizeStatus};
 
-/// Waits for an earlier sanitize, and restores the drive's namespace. Returns the drive's methods, the strongest first.
-/// If some capacity is found to stay out of the host's reach, only the sanitize methods are returned.
-pub(super) fn prepare(job: &Job) -> Result<Vec<Method>> {
+/// Waits for an earlier sanitize, and restores the drive's namespace. Returns the drive's methods, the strongest first,
+/// and whether it still hides capacity.
+pub(super) fn prepare(job: &Job) -> Result<(Vec<Method>, Answer)> {
     let identity = identify(job)?;
-    let mut methods = methods(identity);
+    let methods = methods(identity);
     // A drive that offers no accepted method fails here, before anything on it is changed.
     job.order.choose(&methods)?;
     // A sanitize goes on after a power cut, and until it has ended well the drive refuses nearly all commands.
@@ -24,12 +25,7 @@ pub(super) fn prepare(job: &Job) -> Result<Vec<Method>> {
             leave_failed_sanitize(job, identity)?;
         }
     }
-    if let Some(hidden) = namespaces::restore(job, identity)? {
-        job.say(&hidden);
-        methods.retain(|method| matches!(method, Method::NvmeSanitize(_)));
-        ensure!(!methods.is_empty(), "{hidden}, and no method that erases it");
-    }
-    Ok(methods)
+    Ok((methods, namespaces::restore(job, identity)?))
 }
 
 /// Returns the methods that a drive offers, the strongest first.

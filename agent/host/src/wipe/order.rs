@@ -1,11 +1,13 @@
 //! Holds the site's policy for a wipe, which the controller sends with its order.
 
 use anyhow::{Result, ensure};
-use proto::hardware::WipeOrder;
+use proto::hardware::{KnownLimit, WipeOrder};
 
 use super::method::{Method, names};
 
 const DEFAULT_STALL_SECS: u64 = 1800;
+/// QEMU's drive claims to manage namespaces, but reports no capacity. It cannot delete one, so it can hide nothing.
+const QEMU: &str = "QEMU NVMe Ctrl";
 
 #[derive(Debug, Clone)]
 pub(super) struct Order {
@@ -15,16 +17,23 @@ pub(super) struct Order {
     pub(super) stall_secs: u64,
     /// If this is set, a drive whose TCG locking is turned on fails.
     pub(super) refuses_locking: bool,
+    known_limits: Vec<KnownLimit>,
 }
 
 impl From<WipeOrder> for Order {
-    fn from(WipeOrder { accepted_methods, stall_secs, refuses_locking, .. }: WipeOrder) -> Self {
+    fn from(WipeOrder { accepted_methods, stall_secs, refuses_locking, mut known_limits, .. }: WipeOrder) -> Self {
         let stall_secs = if stall_secs == 0 { DEFAULT_STALL_SECS } else { stall_secs.into() };
-        Self { accepted: accepted_methods, stall_secs, refuses_locking }
+        known_limits.push(KnownLimit { model: QEMU.to_owned(), unanswered: true, usable_bytes: 0 });
+        Self { accepted: accepted_methods, stall_secs, refuses_locking, known_limits }
     }
 }
 
 impl Order {
+    /// Returns what the site accepts of a model, which is mostly nothing.
+    pub(super) fn known_limit(&self, model: &str) -> KnownLimit {
+        self.known_limits.iter().find(|limit| limit.model.eq_ignore_ascii_case(model)).cloned().unwrap_or_default()
+    }
+
     /// Returns whether the site accepts a method, by its whole name or by the first words of its name.
     pub(super) fn accepts(&self, method: Method) -> bool {
         let name = method.to_string();

@@ -58,6 +58,15 @@ impl Record {
         self.change(|state| state.wipe.refused.push(refused));
     }
 
+    pub(super) fn note_unknown(&self, what: &str) {
+        let what = shortened(what, MAX_TEXT_BYTES);
+        self.change(|state| {
+            if !state.wipe.unknown.contains(&what) {
+                state.wipe.unknown.push(what);
+            }
+        });
+    }
+
     /// Records a heartbeat, and allows `secs` until the next one. Returns false if the wipe has a result already.
     pub(super) fn allow(&self, secs: u64) -> bool {
         self.change(|state| {

@@ -5,13 +5,14 @@ use std::fmt;
 use anyhow::{Context, Result};
 
 use super::{
+    answer::Answer,
     job::{Background, Job, WHOLE},
     method::{Method, Sanitize},
 };
 use crate::disks::Interface;
 
 /// The programs of sg3_utils exit with this status if the device does not know a command.
-const INVALID_OPCODE: i32 = 9;
+pub(super) const INVALID_OPCODE: i32 = 9;
 
 /// The disk does not know the command, so the method is not recorded as refused.
 #[derive(Debug)]
@@ -23,8 +24,9 @@ impl fmt::Display for NotOffered {
     }
 }
 
-/// Waits until the disk is ready, and tries to undo a tenant's settings. Returns all SCSI methods, the strongest first.
-pub(super) fn prepare(job: &Job) -> Result<Vec<Method>> {
+/// Waits until the disk is ready, and tries to undo a tenant's settings. Returns all SCSI methods, the strongest first,
+/// and whether the disk still hides capacity.
+pub(super) fn prepare(job: &Job) -> Result<(Vec<Method>, Answer)> {
     // Every method is tried, since many disks cannot list their commands, and a disk refuses an unknown one at once.
     let methods: Vec<_> = Sanitize::offered([true; 3]).map(Method::ScsiSanitize).chain([Method::Overwrite]).collect();
     // If the site accepts none of them, the disk fails here, before anything on it is changed.
@@ -33,15 +35,29 @@ pub(super) fn prepare(job: &Job) -> Result<Vec<Method>> {
     if job.is_read_only() {
         job.tolerate("remove its write protection", job.run("sdparm", &["--clear=SWP", "--save", &job.device]))?;
     }
+    let mut hidden = Answer::No;
     // Only SAS drives are reset. A RAID controller's volumes keep the size and sectors that the operator has chosen.
     if job.disk.interface == Interface::Sas {
         job.tolerate("clear its reservations", clear_reservations(job))?;
-        let resized = job.run("sg_format", &["--resize", "--count=-1", &job.device]);
-        job.tolerate("restore its whole capacity", resized)?;
+        hidden = Answer::of(restore_capacity(job))?;
         job.tolerate("give it plain sectors", make_plain(job))?;
+        if hidden != Answer::No {
+            // A drive can refuse this until it is formatted.
+            hidden = Answer::of(restore_capacity(job))?;
+        }
     }
     job.rescan()?;
-    Ok(methods)
+    Ok((methods, hidden))
+}
+
+/// Sets the drive's size to its largest. A drive that refuses this may still have the size that a tenant has set.
+fn restore_capacity(job: &Job) -> Result<Answer> {
+    let output = job.output("sg_format", &["--resize", "--count=-1", &job.device])?;
+    // Without the command, nobody can have made the drive smaller.
+    if output.status != Some(INVALID_OPCODE) {
+        output.success("sg_format")?;
+    }
+    Ok(Answer::No)
 }
 
 /// Clears persistent reservations, which can outlast a power cycle. It registers a key first, since only a registrant

@@ -64,6 +64,7 @@ pub(super) fn hardware(record: &HostRecord, site: &rules::Site, validation: &mut
         refused_wipe_methods: summary.last_wipe.refused.into_iter().collect(),
         bmc_accounts_unread: accounts.is_none(),
         bmc_accounts_due: KnownAccounts::is_due(record),
+        bmc_accounts_unconfirmed: accounts.as_ref().is_some_and(KnownAccounts::is_unconfirmed),
         bmc_account_changes: accounts.map(|accounts| accounts.changes()).unwrap_or_default(),
         skus_in_site_file: verdict.is_some(),
         sku: verdict.as_ref().and_then(SkuVerdict::sku).unwrap_or_default().to_owned(),

@@ -1,6 +1,9 @@
 //! Which accounts a host's BMC had before its tenants, and which it has got since. Pure.
 //!
 //! A tenant who has reached the BMC can leave an account there, and with it reach the next tenant's console and power.
+//!
+//! A host's firmware can get an account of its own at each start, under a random name. So an account counts as left
+//! behind only if two readings show it, with a restart of the host between them.
 
 use bmc::Account;
 use fleet::{
@@ -8,6 +11,7 @@ use fleet::{
     declared::{End, Repair, Stored, Times},
 };
 use serde::{Deserialize, Serialize};
+use types::Timestamp;
 
 /// An alert names at most so many accounts.
 const MAX_NAMED: usize = 8;
@@ -16,10 +20,12 @@ const MAX_NAMED: usize = 8;
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct KnownAccounts {
-    /// These accounts were in the first reading, or an operator has accepted them.
+    /// These accounts were there before the first tenant, or an operator has accepted them.
     trusted: Vec<Account>,
     /// These accounts are new, or have more rights than before.
     suspect: Vec<Account>,
+    /// Only the reading at this time, in microseconds, has shown the suspect accounts.
+    unconfirmed_since: Option<u64>,
     /// The BMC has not shown its accounts at the last reading, for this reason.
     fault: Option<String>,
     /// An operator has accepted the suspect accounts, or the fault.
@@ -30,29 +36,53 @@ impl KnownAccounts {
     pub(crate) const FINDING: TypedFinding<Self> = TypedFinding::declare(
         Stored::named("bmc_accounts.known"),
         Repair::Discard("whichever accounts the BMC has are trusted: check them before"),
-        Times::None,
+        Times::Past(|known| known.unconfirmed_since.iter_mut().collect()),
         End::Machine,
     );
 
-    /// True if the accounts have to be compared before the host gets a tenant.
-    pub(crate) fn is_due(record: &HostRecord) -> bool {
-        BMC_ACCOUNTS_DUE.is_set(record)
+    /// Returns the record of a host whose BMC is known to have had these accounts before any tenant.
+    pub(crate) fn trusting(trusted: Vec<Account>) -> Self {
+        Self { trusted, ..Self::default() }
     }
 
-    /// Returns what is known after a reading, or `None` if the BMC has never shown its accounts.
+    /// True if the accounts have to be compared before the host gets a tenant.
+    pub(crate) fn is_due(record: &HostRecord) -> bool {
+        BMC_ACCOUNTS_DUE.is_set(record) || Self::is_second_reading_due(record)
+    }
+
+    /// True if the host has started again since one reading has shown suspect accounts, and has had no tenant since.
+    pub(crate) fn is_second_reading_due(record: &HostRecord) -> bool {
+        let Some(since) = Self::FINDING.of(record).and_then(|found| found.value.unconfirmed_since) else {
+            return false;
+        };
+        !BMC_ACCOUNTS_DUE.is_set(record) && record.booted_at().is_some_and(|boot| boot.micros() > since)
+    }
+
+    /// True if only one reading has shown the suspect accounts, so the host's firmware may have made them.
+    pub(crate) fn is_unconfirmed(&self) -> bool {
+        self.unconfirmed_since.is_some()
+    }
+
+    /// Returns what is known after a second reading. An account that only one of the two shows is the firmware's.
+    pub(crate) fn after_restart(self, reading: Result<Vec<Account>, String>, now: Timestamp) -> Self {
+        let first = self.suspect.clone();
+        let mut after = self.after(reading, now);
+        after.suspect.retain(|account| first.iter().any(|earlier| earlier.name == account.name));
+        Self { unconfirmed_since: None, ..after }
+    }
+
+    /// Returns what is known after the first reading since a tenant or an acceptance.
     ///
     /// An acceptance covers only what the operator was shown, and only if the BMC still has it. So an account that the
     /// operator has deleted counts as new if a later tenant makes it again.
-    pub(crate) fn after(before: Option<Self>, reading: Result<Vec<Account>, String>) -> Option<Self> {
-        let Some(before) = before else {
-            return reading.ok().map(|trusted| Self { trusted, ..Self::default() });
-        };
+    pub(crate) fn after(self, reading: Result<Vec<Account>, String>, now: Timestamp) -> Self {
+        let before = self;
         let shown = match reading {
             Ok(shown) => shown,
             Err(_) if before.is_accepted && before.fault.is_some() => {
-                return Some(Self { trusted: before.trusted, ..Self::default() });
+                return Self::trusting(before.trusted);
             }
-            Err(fault) => return Some(Self { fault: Some(fault), is_accepted: false, ..before }),
+            Err(fault) => return Self { fault: Some(fault), is_accepted: false, unconfirmed_since: None, ..before },
         };
         let mut after = Self::default();
         for account in shown {
@@ -65,12 +95,20 @@ impl KnownAccounts {
                 after.suspect.push(account);
             }
         }
-        Some(after)
+        if !after.suspect.is_empty() {
+            after.unconfirmed_since = Some(now.micros());
+        }
+        after
     }
 
     /// Notes an operator's acceptance, which takes effect with the next reading.
     pub(crate) fn accepted(self) -> Self {
         Self { is_accepted: true, ..self }
+    }
+
+    /// True if nothing has changed but accounts of these names.
+    pub(crate) fn has_only(&self, names: &[String]) -> bool {
+        self.fault.is_none() && self.suspect.iter().all(|account| names.contains(&account.name))
     }
 
     /// Describes what an operator has to look at.
@@ -108,12 +146,34 @@ mod tests {
 
     fn after(before: KnownAccounts, accounts: &[(&str, &str)]) -> KnownAccounts {
         let shown = accounts.iter().map(|(name, role)| Account::new(name, role)).collect();
-        KnownAccounts::after(Some(before), Ok(shown)).unwrap()
+        before.after(Ok(shown), Timestamp::default())
+    }
+
+    #[test]
+    fn only_an_account_that_outlasts_a_restart_counts_whatever_its_name() {
+        let admin = |name: &str| Account::new(name, "Administrator");
+        for (left, changes) in
+            [(None, &[][..]), (Some("kQ3vZ8pLm2Xa9RtB"), &["`kQ3vZ8pLm2Xa9RtB` is new (Administrator)"])]
+        {
+            let reading = |firmware: &str| Ok(["root", firmware].into_iter().chain(left).map(admin).collect());
+            let once = first().after(reading("Hn4cW7yUe1Ks5DfG"), Timestamp::default());
+            assert!(once.is_unconfirmed());
+            let twice = once.after_restart(reading("Jb6xT0oIq3Vz8MwC"), Timestamp::default());
+            assert!(!twice.is_unconfirmed());
+            assert_eq!(twice.changes(), changes);
+        }
+    }
+
+    #[test]
+    fn a_second_reading_that_fails_clears_nothing() {
+        let once = after(first(), &[("eve", "Operator")]);
+        let changes = once.after_restart(Err("403".to_owned()), Timestamp::default()).changes();
+        assert_eq!(changes, ["`eve` is new (Operator)", "they can no longer be read (403)"]);
     }
 
     fn first() -> KnownAccounts {
         let shown = vec![Account::new("root", "Administrator"), Account::new("watch", "ReadOnly")];
-        KnownAccounts::after(None, Ok(shown)).unwrap()
+        KnownAccounts::trusting(shown)
     }
 
     #[test]
@@ -136,12 +196,11 @@ mod tests {
     }
 
     #[test]
-    fn a_bmc_that_no_longer_shows_its_accounts_is_suspect_and_one_that_never_did_is_not() {
-        let refused = |before| KnownAccounts::after(before, Err("403".to_owned()));
-        assert_eq!(refused(None), None);
-        let hidden = refused(Some(first())).unwrap();
+    fn a_bmc_that_no_longer_shows_its_accounts_is_suspect() {
+        let refused = |before: KnownAccounts| before.after(Err("403".to_owned()), Timestamp::default());
+        let hidden = refused(first());
         assert_eq!(hidden.changes(), ["they can no longer be read (403)"]);
-        let accepted = refused(Some(hidden.accepted())).unwrap();
+        let accepted = refused(hidden.accepted());
         assert!(accepted.changes().is_empty());
         assert_eq!(after(accepted, &[("eve", "Operator")]).changes(), ["`eve` is new (Operator)"]);
     }

@@ -17,7 +17,7 @@ use fleet::{
 pub(crate) use accounts::KnownAccounts;
 pub(crate) use decommission::{DHCP_REPORTS, DhcpReport, DhcpReports, FACTORY_RESET, is_factory_reset};
 pub(crate) use rollout::{DatedMark, Given, Reached};
-pub(crate) use sensors::BootReading;
+pub(crate) use sensors::{BootReading, EVER_READ, ever_read};
 pub(crate) use servers::KeyedRequest;
 pub(crate) use steps::{COUNT_TIMES, ERROR_SINCE, INSTANCE_REFUSAL, LAST_RUNS, REFUSALS, RefusedOrder};
 

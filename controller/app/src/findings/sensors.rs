@@ -2,23 +2,29 @@
 //!
 //! A fault can appear with a boot, for example under new firmware. Only a full pass that began afterwards can show it.
 
-use std::collections::BTreeMap;
-
-use bmc::sensors::{PartKind, Reading};
+use bmc::sensors::{EverRead, Reading};
 use fleet::{
-    HostRecord, TypedFinding,
+    FindingId, HostRecord, TypedFinding,
     declared::{End, Repair, Stored, Times},
 };
 use serde::{Deserialize, Serialize};
 use types::Timestamp;
+
+/// The resources that the host's BMC has handed out. One of them that it refuses is a loss, and any other only a gap.
+pub(crate) const EVER_READ: TypedFinding<EverRead> =
+    TypedFinding::declare(Stored::named("hardware_health.ever_read"), Repair::READ_AGAIN, Times::None, End::Machine);
+
+/// Returns those resources, or none if an operator has since asked for all parts to be read anew.
+pub(crate) fn ever_read(record: &HostRecord) -> EverRead {
+    let retried_at = record.finding(&record.host.id, FindingId::BMC_RETRY).map(|retry| retry.at);
+    EVER_READ.of(record).filter(|found| Some(found.at) > retried_at).map(|found| found.value).unwrap_or_default()
+}
 
 /// The last full pass that has counted as the reading after a boot.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct BootReading {
     /// The host had last booted at this time, in microseconds, when the pass began. It is 0 if no boot was known.
     boot: u64,
-    /// The pass has read so many parts of each kind.
-    parts: BTreeMap<String, usize>,
 }
 
 impl BootReading {
@@ -43,22 +49,18 @@ impl BootReading {
 
     /// Returns what to store after a full pass that began when `boot` was the last one, or `None` if the pass changes nothing.
     ///
-    /// An incomplete pass counts if it has read as many parts of each kind as the last one that counted. So a resource that
-    /// was never readable holds no host, and one that a boot has made unreadable does. Parts are counted and not named,
-    /// because new firmware can rename them. Unlike [`Reading::lost`], the counts outlast a restart of the controller.
-    pub(crate) fn after(former: Option<&Self>, boot: Timestamp, reading: &Reading) -> Option<Self> {
-        if reading.parts.is_empty() || reading.is_off || former.is_some_and(|former| former.boot == boot.micros()) {
+    /// An incomplete pass counts if it lacks only resources that were never readable, and `is_gap_lasting`. So such a
+    /// resource holds no host, while one that a boot has made unreadable does.
+    pub(crate) fn after(
+        former: Option<&Self>,
+        boot: Timestamp,
+        reading: &Reading,
+        is_gap_lasting: bool,
+    ) -> Option<Self> {
+        if reading.is_off || former.is_some_and(|former| former.boot == boot.micros()) {
             return None;
         }
-        let mut parts = BTreeMap::<String, usize>::new();
-        for part in reading.parts.iter().filter(|part| part.kind != PartKind::Event) {
-            *parts.entry(part.kind.name().to_owned()).or_default() += 1;
-        }
-        let is_lost = |(kind, count): (&String, &usize)| parts.get(kind).is_none_or(|read| read < count);
-        let has_loss = !reading.lost.is_empty() || former.is_some_and(|former| former.parts.iter().any(is_lost));
-        if !reading.is_complete() && has_loss {
-            return None;
-        }
-        Some(Self { boot: boot.micros(), parts })
+        let is_enough = reading.is_complete() || (reading.has_all_that_is_readable() && is_gap_lasting);
+        if is_enough { Some(Self { boot: boot.micros() }) } else { None }
     }
 }

@@ -254,7 +254,7 @@ impl Infiniband {
         let mut next = standing.stored.clone();
         for port in next.ports.iter_mut().filter(|port| port.taken_by.is_none()) {
             if !keeps_keys {
-                let asked = if is_member && !port.place.is_misplaced() { standing.asked.get(&port.guid) } else { None };
+                let asked = if is_member && !port.place.is_in_doubt() { standing.asked.get(&port.guid) } else { None };
                 let partition = asked.and_then(|id| cache.partitions.get(&id.to_string()).pop());
                 port.want(partition.as_deref().map(Membership::of), now);
             }
@@ -339,7 +339,7 @@ impl Infiniband {
             for port in host.next.ports.iter().filter(|port| port.taken_by.is_none()) {
                 let assigned = port.wanted.map_or(NO_PARTITION, |membership| membership.pkey.number().into());
                 // A port that is listed without any key keeps what it has.
-                let pkey = if host.keeps_keys && !port.place.is_misplaced() { None } else { Some(assigned) };
+                let pkey = if host.keeps_keys && !port.place.is_in_doubt() { None } else { Some(assigned) };
                 ports.push(WantedPort { guid: port.guid.number(), pkey, version: port.version });
             }
         }

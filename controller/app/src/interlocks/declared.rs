@@ -30,6 +30,7 @@ pub(crate) const DECLARED_FINDINGS: &[Declaration] = &[
     Declaration::of(&findings::COUNT_TIMES),
     Declaration::of(&findings::DHCP_REPORTS),
     Declaration::of(&findings::ERROR_SINCE),
+    Declaration::of(&findings::EVER_READ),
     Declaration::of(&findings::INSTANCE_REFUSAL),
     Declaration::of(&findings::LAST_RUNS),
     Declaration::of(&findings::REFUSALS),

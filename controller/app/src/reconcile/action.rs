@@ -57,7 +57,9 @@ impl ActionRunner<'_> {
         let (passwords, boot_url) = (self.context.passwords(), self.context.settings.dpu_install_url.as_deref());
         let platform_certificate = self.context.settings.platform_certificate.as_deref();
         let record = bmc_identity::with_verifications(&self.context.store, self.record).await?;
-        let target = BmcContext { bmc, firmware, passwords, record: &record, boot_url, platform_certificate };
+        let own_accounts = &self.context.settings.own_accounts;
+        let target =
+            BmcContext { bmc, firmware, passwords, record: &record, boot_url, platform_certificate, own_accounts };
         let mut progress = match journal.prior_run(Timestamp::now()) {
             PriorRun::Done => return Ok(()),
             // The next try shows whether the failure lasts.

@@ -1,6 +1,6 @@
 //! What a site can set about its reconciler.
 
-use std::{sync::Arc, time::Duration};
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use fleet::InterlockSettings;
 
@@ -36,6 +36,8 @@ pub struct ReconcileSettings {
     pub dpu_install_url: Option<String>,
     /// What DPUs get as their platform key, as PEM.
     pub platform_certificate: Option<String>,
+    /// The site has accounts of these names and roles on its hosts' BMCs.
+    pub own_accounts: BTreeMap<String, String>,
     /// Limits of the interlocks.
     pub interlocks: InterlockSettings,
 }
@@ -57,6 +59,7 @@ impl Default for ReconcileSettings {
             new_uefi_password_command: Vec::new(),
             dpu_install_url: None,
             platform_certificate: None,
+            own_accounts: BTreeMap::new(),
             interlocks: InterlockSettings::default(),
         }
     }

@@ -1,6 +1,6 @@
 //! Whether a host has been read completely of late. Pure.
 
-use bmc::sensors::{EverRead, Reading};
+use bmc::sensors::Reading;
 use fleet::hardware::Pass;
 use types::Timestamp;
 
@@ -43,14 +43,11 @@ pub(super) struct Account {
     full: Series,
     /// No complete full pass has met fewer dead links.
     usual_dead_links: Option<usize>,
-    ever_read: EverRead,
 }
 
 impl Account {
     /// Makes a full reading incomplete if it has more dead links than this BMC usually has, as while that starts.
-    /// It also notes which of the resources that the BMC refuses it has handed out before.
     pub(super) fn check_links(&mut self, reading: &mut Reading) {
-        self.ever_read.review(reading);
         if !reading.has_all_that_is_readable() || reading.is_off {
             return;
         }
@@ -61,10 +58,9 @@ impl Account {
         }
     }
 
-    /// Takes the dead links and the refusals of the next full reading as usual.
+    /// Takes the dead links of the next full reading as usual.
     pub(super) fn forget_links(&mut self) {
         self.usual_dead_links = None;
-        self.ever_read = EverRead::default();
     }
 
     pub(super) fn note(&mut self, pass: Pass, reading: &Reading, now: Timestamp) {
@@ -84,6 +80,10 @@ impl Account {
         series.failures = series.failures.saturating_add(1);
     }
 
+    pub(super) fn fails_full_passes(&self) -> bool {
+        self.full.failures >= FULL_FAILURES
+    }
+
     pub(super) fn fails_quick_passes(&self) -> bool {
         self.quick.failures >= QUICK_FAILURES
     }
@@ -94,7 +94,7 @@ impl Account {
             let since = quick.read_at.unwrap_or(quick.failing_since);
             return Coverage::Unread { since, why: quick.lasting_why.clone() };
         }
-        if full.failures >= FULL_FAILURES {
+        if self.fails_full_passes() {
             return Coverage::Unread { since: full.failing_since, why: full.lasting_why.clone() };
         }
         let is_read = |series: &Series| series.read_at.is_some() && series.failures == 0;

@@ -2,10 +2,11 @@
 
 use std::{collections::HashMap, sync::Arc};
 
-use bmc::sensors::{FaultClass, Reading};
+use bmc::sensors::{EverRead, FaultClass, Reading};
 use fleet::{
     Finding, FindingId, HostRecord,
-    hardware::{KnownDetectors, KnownFaults, KnownParts},
+    hardware::{GpuSerials, KnownDetectors, KnownFaults, KnownParts},
+    infiniband::HostPorts,
 };
 use store::{Author, DirtyHosts, Store, StoreError};
 use types::Timestamp;
@@ -13,7 +14,7 @@ use types::Timestamp;
 use super::account::Coverage;
 use crate::{
     change::{Change, ChangeContext},
-    findings::BootReading,
+    findings::{self, BootReading, EVER_READ},
 };
 
 /// Faults that one audit event names.
@@ -83,6 +84,46 @@ impl FaultWriter {
         }
         let Some(mut tx) = self.begin(record, None).await? else { return Ok(()) };
         tx.put_finding(&record.host.id, &KnownParts::FINDING.finding(&after, Timestamp::now())).await?;
+        tx.commit().await
+    }
+
+    /// Remembers the resources that a host's BMC has handed out. A stored value that cannot be read is not replaced.
+    pub(super) async fn ever_read(&self, record: &HostRecord, ever_read: &EverRead) -> Result<(), StoreError> {
+        if *ever_read == findings::ever_read(record) || EVER_READ.read(record).is_err() {
+            return Ok(());
+        }
+        let Some(mut tx) = self.begin(record, None).await? else { return Ok(()) };
+        tx.put_finding(&record.host.id, &EVER_READ.finding(ever_read, Timestamp::now())).await?;
+        tx.commit().await
+    }
+
+    /// Remembers the serial numbers of a host's GPUs.
+    pub(super) async fn gpu_serials(&self, record: &HostRecord, reading: &Reading) -> Result<(), StoreError> {
+        let Ok(before) = GpuSerials::FINDING.read_or_default(record) else { return Ok(()) };
+        let after = before.after(reading);
+        if after == before {
+            return Ok(());
+        }
+        let Some(mut tx) = self.begin(record, None).await? else { return Ok(()) };
+        tx.put_finding(&record.host.id, &GpuSerials::FINDING.finding(&after, Timestamp::now())).await?;
+        tx.commit().await
+    }
+
+    /// Compares the serial numbers of a host's InfiniBand adapters with the known ones.
+    pub(super) async fn adapter_serials(&self, record: &HostRecord, reading: &Reading) -> Result<(), StoreError> {
+        let shown = reading.adapter_serials();
+        let changed_ports = |record: &HostRecord| {
+            let before = HostPorts::FINDING.of(record)?.value;
+            let mut after = before.clone();
+            after.take_serials(&shown);
+            if after == before { None } else { Some(after) }
+        };
+        if reading.is_off || shown.is_empty() || changed_ports(record).is_none() {
+            return Ok(());
+        }
+        let Some(mut tx) = self.begin(record, None).await? else { return Ok(()) };
+        let Some(ports) = changed_ports(&tx.host_record(&record.host.id).await?) else { return Ok(()) };
+        tx.put_finding(&record.host.id, &ports.finding(Timestamp::now())).await?;
         tx.commit().await
     }
 

@@ -28,7 +28,7 @@ use super::{
 use crate::{
     driver::{Needs, PassError, Schedule, StaticDriver},
     facts,
-    findings::BootReading,
+    findings::{self, BootReading},
     power::power_word,
     site::Site,
 };
@@ -262,7 +262,9 @@ impl SensorWatch {
         let Some(mut turns) = self.turns.remove(&host) else { return Ok(()) };
         let detectors = KnownDetectors::shown_by(&reading);
         let lacks_detectors = pass == Pass::Quick && note_missing_detectors(&record, &detectors, &mut reading);
+        let mut ever_read = None;
         if pass == Pass::Full {
+            ever_read.insert(findings::ever_read(&record)).review(&mut reading);
             turns.account.check_links(&mut reading);
             note_lost_parts(&record, &mut reading);
             turns.suspects_loss = !turns.suspects_loss && needs_second_look(&record, &reading);
@@ -287,7 +289,7 @@ impl SensorWatch {
         let mut boot_reading = None;
         if pass == Pass::Full {
             if !turns.suspects_loss && missing_detectors(&record, &detectors).is_empty() {
-                boot_reading = reading_after_boot(&record, boot, &reading);
+                boot_reading = reading_after_boot(&record, boot, &reading, turns.account.fails_full_passes());
             }
             // A BMC needs a while after a boot, so the pauses begin short, and double.
             if boot_reading.is_none()
@@ -308,8 +310,14 @@ impl SensorWatch {
             }
             self.list_at = now;
         }
-        if pass == Pass::Full {
+        if let Some(ever_read) = &ever_read {
+            self.writer.ever_read(&record, ever_read).await?;
             self.writer.parts(&record, &reading).await?;
+            self.writer.gpu_serials(&record, &reading).await?;
+            // A pass that began before the last boot can have read adapters that were replaced since.
+            if boot == BootReading::last_boot(&record).unwrap_or_default() {
+                self.writer.adapter_serials(&record, &reading).await?;
+            }
         }
         self.writer.power(&record, &power).await?;
         self.writer.detectors(&record, &detectors).await?;
@@ -354,9 +362,14 @@ fn nothing_read(why: &dyn Display) -> Reading {
 }
 
 /// Returns what a full pass has to store as the reading after a boot. A stored value that cannot be read is not replaced.
-fn reading_after_boot(record: &HostRecord, boot: Timestamp, reading: &Reading) -> Option<BootReading> {
+fn reading_after_boot(
+    record: &HostRecord,
+    boot: Timestamp,
+    reading: &Reading,
+    is_gap_lasting: bool,
+) -> Option<BootReading> {
     let former = BootReading::FINDING.read(record).ok()?.map(|found| found.value);
-    BootReading::after(former.as_ref(), boot, reading)
+    BootReading::after(former.as_ref(), boot, reading, is_gap_lasting)
 }
 
 fn missing_detectors(record: &HostRecord, shown: &KnownDetectors) -> Vec<String> {

@@ -58,7 +58,7 @@ fn has_chif(manager: &Value) -> bool {
     generation("Model").or_else(|| generation("FirmwareVersion")).is_none_or(|generation| generation < 7)
 }
 
-async fn hands_out_logins(machine: &Machine<'_>) -> Result<bool, BmcError> {
+pub(super) async fn hands_out_logins(machine: &Machine<'_>) -> Result<bool, BmcError> {
     for path in machine.call.members_if_any(&machine.manager().await?.below("HostInterfaces")).await? {
         let bootstrapping = &machine.call.get(&path).await?.body["CredentialBootstrapping"];
         if bootstrapping["Enabled"] == true || bootstrapping["EnableAfterReset"] == true {

@@ -36,6 +36,8 @@ pub struct CheckReport {
     pub secure_boot: Option<bool>,
     /// The login is the one that the vendor ships.
     pub has_factory_login: bool,
+    /// Whether the BMC makes accounts for its host's firmware, which can cost a restart after each tenant.
+    pub makes_firmware_accounts: Option<bool>,
     /// Whether the BMC can set a UEFI password.
     pub takes_uefi_password: Option<bool>,
     /// Whether the vendor tables have a lockdown for the machine.

@@ -37,6 +37,9 @@ pub(super) async fn read(redfish: &Redfish, access: &Access, machine: &Machine<'
     if machine.class != Class::BlueField && account_list::paths(machine).await.is_err() {
         report.note_not_checked("accounts", "the BMC does not list them, so one that a tenant adds would not be found");
     }
+    if machine.class != Class::BlueField {
+        report.makes_firmware_accounts = super::openings::hands_out_logins(machine).await.ok();
+    }
     let pace = Pace::new(SENSORS_TIME_LIMIT, || false);
     if let Some(reading) = report.optional("sensors", redfish.full(access, &pace).await) {
         note_sensors(&reading, report);

@@ -1,12 +1,16 @@
 //! Tells a resource that a BMC has never let be read from one that it has stopped showing. Pure.
 
+use data_encoding::BASE64_NOPAD;
+use serde::{Deserialize, Serialize};
+
 use super::reading::{Reading, digest};
 
 /// No more resources of one BMC are remembered. The entries of a list of faults get new paths all the time.
 const MAX_RESOURCES: usize = 10_000;
 
 /// The resources that passes over one BMC have read, as sorted digests of their paths.
-#[derive(Debug, Clone, Default)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(into = "String", try_from = "String")]
 #[non_exhaustive]
 pub struct EverRead(Vec<u32>);
 
@@ -21,5 +25,21 @@ impl EverRead {
             self.0.dedup();
             self.0.shrink_to_fit();
         }
+    }
+}
+
+/// The cache has this text for each host, so it is short.
+impl From<EverRead> for String {
+    fn from(ever_read: EverRead) -> Self {
+        BASE64_NOPAD.encode(&Vec::from_iter(ever_read.0.into_iter().flat_map(u32::to_be_bytes)))
+    }
+}
+
+impl TryFrom<String> for EverRead {
+    type Error = data_encoding::DecodeError;
+
+    fn try_from(text: String) -> Result<Self, Self::Error> {
+        let bytes = BASE64_NOPAD.decode(text.as_bytes())?;
+        Ok(Self(bytes.as_chunks().0.iter().copied().map(u32::from_be_bytes).collect()))
     }
 }

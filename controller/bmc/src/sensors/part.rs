@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use super::location;
-use crate::transport::id_of;
+use crate::{identity::serial, transport::id_of};
 
 const MAX_NAME_LENGTH: usize = 80;
 const MAX_MESSAGE_LENGTH: usize = 300;
@@ -157,6 +157,10 @@ pub struct Part {
     pub unit: String,
     /// The BMC's reason for a bad health. It has no reading, so it stays the same while the cause does.
     pub message: String,
+    /// Its serial number, if it shows a real one.
+    pub(super) serial: Option<String>,
+    /// It is a network adapter of the only maker of InfiniBand adapters, and no DPU.
+    pub(super) may_be_infiniband: bool,
     /// Where it sits, and its serial number.
     pub(super) location: String,
     /// It is a processor that the BMC or a vendor table calls a GPU.
@@ -186,6 +190,12 @@ pub(super) fn line(value: &Value, length: usize) -> String {
 pub(super) fn is_name_of_leak_sensor(name: &str) -> bool {
     let name = name.to_ascii_lowercase();
     name.contains("leak") && !QUANTITIES.iter().any(|quantity| name.contains(quantity))
+}
+
+fn may_be_infiniband(adapter: &Value) -> bool {
+    let text = |property: &str| adapter[property].as_str().unwrap_or_default().to_ascii_lowercase();
+    let maker = text("Manufacturer");
+    ["mellanox", "mlnx", "nvidia"].iter().any(|name| maker.contains(name)) && !text("Model").contains("bluefield")
 }
 
 impl Part {
@@ -226,6 +236,8 @@ impl Part {
         let name = name.unwrap_or_else(|| line(&id_of(&path).into(), MAX_NAME_LENGTH));
         let mut part = Self {
             kind,
+            serial: serial(&body["SerialNumber"]),
+            may_be_infiniband: kind == PartKind::NetworkAdapter && may_be_infiniband(body),
             location: location::of(&name, body),
             name,
             is_gpu: kind == PartKind::Processor && body["ProcessorType"] == "GPU",

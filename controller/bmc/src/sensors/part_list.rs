@@ -8,9 +8,7 @@ use super::{
     faults::class_of,
     part::{ABSENT, Part, PartKind},
 };
-
-/// A shorter serial number is a placeholder, such as `N/A`.
-const MIN_SERIAL_LENGTH: usize = 5;
+use crate::identity::serial;
 
 #[derive(Default)]
 pub(super) struct PartList {
@@ -45,11 +43,8 @@ impl PartList {
 
     /// Most BMCs list a drive with its storage and with its chassis, some under two paths.
     fn first_path_of_drive(&mut self, path: &str, body: &Value) -> String {
-        let serial = body["SerialNumber"].as_str().unwrap_or_default().trim();
-        if serial.len() < MIN_SERIAL_LENGTH {
-            return path.to_owned();
-        }
-        self.drives.entry(serial.to_owned()).or_insert_with(|| path.to_owned()).clone()
+        let Some(serial) = serial(&body["SerialNumber"]) else { return path.to_owned() };
+        self.drives.entry(serial).or_insert_with(|| path.to_owned()).clone()
     }
 
     /// Adds a part unless the chassis, whose parts begin at `first`, has it as a resource of its own.

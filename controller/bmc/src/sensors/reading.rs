@@ -1,6 +1,6 @@
 //! What a pass has read, and which faults that ends. Pure.
 
-use std::hash::{DefaultHasher, Hasher as _};
+use sha2::{Digest as _, Sha256};
 
 use super::{
     faults::{Fault, FaultClass, class_of, faults},
@@ -47,11 +47,9 @@ impl Layout {
     }
 }
 
-/// Returns what stands for a path in memory. It is never stored.
+/// Returns what stands for a path. It is stored, so it must never change.
 pub(super) fn digest(path: &str) -> u32 {
-    let mut hasher = DefaultHasher::new();
-    hasher.write(path.as_bytes());
-    u32::try_from(hasher.finish() >> u32::BITS).unwrap_or_default()
+    Sha256::digest(path).first_chunk().copied().map_or(0, u32::from_be_bytes)
 }
 
 /// What one pass has read.
@@ -95,6 +93,20 @@ impl Reading {
     #[must_use]
     pub fn has_all_that_is_readable(&self) -> bool {
         !self.parts.is_empty() && self.lost.is_empty() && self.unread.iter().all(|why| self.refusals.contains(why))
+    }
+
+    /// Returns the name and the serial number of each GPU that shows one.
+    pub fn gpu_serials(&self) -> impl Iterator<Item = (&str, &str)> {
+        let gpus = self.parts.iter().filter(|part| part.is_gpu && !part.is_absent());
+        gpus.filter_map(|part| Some((part.name.as_str(), part.serial.as_deref()?)))
+    }
+
+    /// Returns an entry for each adapter that can have InfiniBand ports, with its serial number if it shows one. Adapters
+    /// on one board share theirs.
+    #[must_use]
+    pub fn adapter_serials(&self) -> Vec<Option<String>> {
+        let adapters = self.parts.iter().filter(|part| part.may_be_infiniband && !part.is_absent());
+        adapters.map(|part| part.serial.clone()).collect()
     }
 
     /// Returns the faults of its parts, followed by one for each missing part.

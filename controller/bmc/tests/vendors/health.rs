@@ -172,6 +172,34 @@ fn machine_with_parts() -> Resources {
     resources
 }
 
+#[tokio::test]
+async fn drives_without_a_real_serial_are_not_taken_for_one() {
+    let mut resources = machine_with_parts();
+    for (path, health) in [("/S/Bay1", "OK"), ("/C/Bay1", "Critical")] {
+        let drive = json!({ "Id": health, "SerialNumber": "Not Available", "Status": { "Health": health } });
+        resources.insert(format!("/redfish/v1{path}"), drive);
+    }
+    let reading = read_with(resources, "/Fan1", "/Reading", json!(1)).await;
+    assert_eq!(reading.faults().iter().map(|fault| fault.part.as_str()).collect::<Vec<_>>(), ["drive Critical"]);
+}
+
+#[tokio::test]
+async fn the_serials_of_gpus_and_of_adapters_that_are_no_dpus_are_read() {
+    for (model, adapters) in [("ConnectX-8 800GE 2P NIC", vec![Some("MT1".to_owned())]), ("BlueField-3 DPU", vec![])] {
+        let mut resources = machine_with_parts();
+        resources.insert(
+            "/redfish/v1/NIC1".into(),
+            json!({ "Manufacturer": "Nvidia", "Model": model, "SerialNumber": "mt1 " }),
+        );
+        resources.get_mut("/redfish/v1/GPU0").unwrap()["SerialNumber"] = "1654".into();
+        let reading = read_with(resources, "/Fan1", "/Reading", json!(1)).await;
+        assert_eq!(
+            (Vec::from_iter(reading.gpu_serials()), reading.adapter_serials()),
+            (vec![("GPU0", "1654")], adapters)
+        );
+    }
+}
+
 async fn read_with(mut resources: Resources, path: &str, pointer: &str, value: Value) -> Reading {
     *resources.get_mut(&format!("/redfish/v1{path}")).unwrap().pointer_mut(pointer).unwrap() = value;
     client().full(&serve(resources).await, &pace()).await.unwrap()
@@ -336,6 +364,7 @@ async fn only_a_resource_that_has_been_readable_keeps_a_fault_of_the_system() {
         assert!(!without_storage.is_complete() && without_storage.shows_end_of(&fault));
     }
     ever_read.review(&mut failed);
+    let mut ever_read: EverRead = serde_json::from_value(json!(ever_read)).unwrap();
     ever_read.review(&mut without_storage);
     assert_eq!(without_storage.lost, ["/redfish/v1/S"]);
     assert!(!without_storage.shows_end_of(&fault));

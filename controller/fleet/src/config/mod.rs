@@ -53,7 +53,7 @@ pub use sections::{
     Timing, Tls, VirtualFunctions,
 };
 pub use sensors::SensorSettings;
-pub use wipe::WipeSettings;
+pub use wipe::{KnownLimit, WipeSettings};
 
 /// Environment variable with the database's URL, for one with a password. It counts before the file's.
 pub const DATABASE_VARIABLE: &str = "SITE_CONTROLLER_DATABASE";
@@ -374,6 +374,7 @@ impl Config {
             .fault()
             .or_else(|| config.rollout.fault())
             .or_else(|| config.wipe.fault())
+            .or_else(|| config.bmc.accounts_fault())
             .or_else(|| config.oidc.as_ref()?.fault())
             .or_else(|| config.sensors.fault())
             .or_else(|| config.consoles.fault())

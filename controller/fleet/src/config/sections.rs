@@ -58,6 +58,9 @@ pub struct BmcAccess {
     pub unknown_is_generic: Option<bool>,
     /// YAML file with models of machines, which add to the vendors' tables or override them. It is read at the start.
     pub vendor_tables: Option<PathBuf>,
+    /// The site's own accounts on hosts' BMCs, each with its highest role, as in `{ monitor = "ReadOnly" }`. They never
+    /// count as left by a tenant.
+    pub own_accounts: BTreeMap<String, String>,
     /// PEM certificate that a DPU without a platform key gets for secure boot. If absent, that is a work order.
     pub dpu_platform_certificate: Option<PathBuf>,
     /// The text of that file.
@@ -78,6 +81,7 @@ impl Default for BmcAccess {
             login_file: None,
             unknown_is_generic: None,
             vendor_tables: None,
+            own_accounts: BTreeMap::new(),
             dpu_platform_certificate: None,
             platform_certificate: None,
         }
@@ -89,6 +93,16 @@ impl BmcAccess {
     #[must_use]
     pub fn timeout(&self) -> Duration {
         seconds(self.timeout_secs)
+    }
+
+    /// Returns the fault of `own_accounts`, if it has one.
+    pub(super) fn accounts_fault(&self) -> Option<String> {
+        let is_plain = |text: &String| !text.is_empty() && text.trim() == text;
+        let (name, _) = self.own_accounts.iter().find(|(name, role)| !is_plain(name) || !is_plain(role))?;
+        Some(format!(
+            "bmc.own_accounts: `{}` needs a name and a role, as in `monitor = \"ReadOnly\"`",
+            name.escape_debug()
+        ))
     }
 
     /// Reads `dpu_platform_certificate`.

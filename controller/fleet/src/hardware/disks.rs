@@ -3,7 +3,10 @@
 use proto::hardware::{Disk, DiskWipe};
 use serde::{Deserialize, Serialize};
 
-use super::wipe::{WipeOutcome, WipeResult};
+use super::{
+    overview::disk_size,
+    wipe::{WipeOutcome, WipeResult},
+};
 
 /// What is known of a disk.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -20,7 +23,7 @@ pub enum DiskStatus {
 /// A disk that a cleaning has to account for.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct KnownDisk {
-    /// As it was last reported.
+    /// As it was last reported, but with the size that it is expected to have.
     pub disk: Disk,
     /// Whether it is there.
     pub status: DiskStatus,
@@ -29,6 +32,71 @@ pub struct KnownDisk {
 /// All disks that a cleaning of a host has to account for. Disks that cannot be told apart are counted.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct KnownDisks(Vec<KnownDisk>);
+
+/// A disk that a report shows with less than its expected size.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct SmallDisk {
+    /// The serial is empty if the disk has none.
+    pub serial: String,
+    /// The disk is of this model.
+    pub model: String,
+    /// The report shows this size.
+    pub bytes: u64,
+    expected_bytes: u64,
+}
+
+impl SmallDisk {
+    fn disk(&self) -> Disk {
+        Disk { serial: self.serial.clone(), model: self.model.clone(), ..Disk::default() }
+    }
+
+    /// Returns true if this is about that disk, with the size that it has there.
+    #[must_use]
+    pub fn is_as(&self, disk: &Disk) -> bool {
+        self.is_of(disk) && self.bytes == disk.size_bytes
+    }
+
+    /// Returns true if that is this disk, and it has its expected size again.
+    #[must_use]
+    pub fn is_whole_as(&self, disk: &Disk) -> bool {
+        self.is_of(disk) && !is_smaller(disk.size_bytes, self.expected_bytes)
+    }
+
+    /// Returns a text such as `960 GB of 3840 GB`.
+    #[must_use]
+    pub fn share(&self) -> String {
+        let left = if self.bytes == 0 { "nothing".to_owned() } else { disk_size(self.bytes) };
+        format!("{left} of {}", disk_size(self.expected_bytes))
+    }
+
+    pub(super) fn is_of(&self, disk: &Disk) -> bool {
+        is_same(&self.disk(), disk)
+    }
+
+    pub(super) fn is_same(&self, other: &Self) -> bool {
+        self.is_of(&other.disk()) && self.expected_bytes == other.expected_bytes
+    }
+
+    pub(super) fn name(&self) -> String {
+        format!("capacity of {} ({} left)", disk_name(&self.disk()), self.share())
+    }
+}
+
+/// Returns true if a size is more than 1 % below the expected one.
+pub(crate) fn is_smaller(bytes: u64, expected_bytes: u64) -> bool {
+    bytes < expected_bytes - expected_bytes / 100
+}
+
+/// Takes the known disk that a reported one is out of `unseen`. Of disks that cannot be told apart, that is the nearest in
+/// size, and a missing one only if there is no other.
+fn take_match(unseen: &mut Vec<KnownDisk>, disk: &Disk) -> Option<KnownDisk> {
+    let candidates = unseen.iter().enumerate().filter(|(_, known)| is_same(&known.disk, disk));
+    let (index, _) = candidates.min_by_key(|(_, known)| {
+        (known.status == DiskStatus::Missing, known.disk.size_bytes.abs_diff(disk.size_bytes))
+    })?;
+    Some(unseen.remove(index))
+}
 
 /// A disk in messages.
 #[must_use]
@@ -56,15 +124,42 @@ impl KnownDisks {
         self.0.iter().filter(move |known| known.status == status).map(|known| &known.disk)
     }
 
+    /// Returns the disks of a report that are smaller than expected.
+    pub fn smaller<'a>(&self, found: impl IntoIterator<Item = &'a Disk>) -> Vec<SmallDisk> {
+        let mut unseen = self.0.clone();
+        let mut smaller = Vec::new();
+        for disk in found {
+            let Some(known) = take_match(&mut unseen, disk) else { continue };
+            let expected_bytes = known.disk.size_bytes;
+            if is_smaller(disk.size_bytes, expected_bytes) {
+                let Disk { serial, model, size_bytes, .. } = disk.clone();
+                smaller.push(SmallDisk { serial, model, bytes: size_bytes, expected_bytes });
+            }
+        }
+        smaller
+    }
+
+    /// Expects no more of a disk than its smaller size.
+    pub fn accept_size(&mut self, small: &SmallDisk) {
+        let is_it = |known: &&mut KnownDisk| small.is_of(&known.disk) && known.disk.size_bytes == small.expected_bytes;
+        if let Some(known) = self.0.iter_mut().find(is_it) {
+            known.disk.size_bytes = small.bytes;
+        }
+    }
+
     /// Takes in the disks of a report. Returns whether one has appeared or come back.
+    ///
+    /// A known disk keeps its expected size. Only a wipe raises that, because an inventory also counts capacity that the
+    /// host cannot address.
     pub fn observe<'a>(&mut self, found: impl IntoIterator<Item = &'a Disk>) -> bool {
         let (mut unseen, mut has_appeared) = (std::mem::take(&mut self.0), false);
         for disk in found {
-            // Missing disks come last, so of equal ones they are matched last.
-            let before = unseen.iter().position(|known| is_same(&known.disk, disk)).map(|place| unseen.remove(place));
+            let before = take_match(&mut unseen, disk);
+            let expected_bytes = before.as_ref().map(|known| known.disk.size_bytes).filter(|bytes| *bytes > 0);
+            let disk = Disk { size_bytes: expected_bytes.unwrap_or(disk.size_bytes), ..disk.clone() };
             let kept = before.map(|known| known.status).filter(|status| *status != DiskStatus::Missing);
             has_appeared |= kept.is_none();
-            self.0.push(KnownDisk { disk: disk.clone(), status: kept.unwrap_or(DiskStatus::New) });
+            self.0.push(KnownDisk { disk, status: kept.unwrap_or(DiskStatus::New) });
         }
         self.0.extend(unseen.into_iter().map(|known| KnownDisk { status: DiskStatus::Missing, ..known }));
         has_appeared
@@ -80,7 +175,11 @@ impl KnownDisks {
     /// `tracked` do not become known.
     pub fn judge(&mut self, report: &[DiskWipe], tracked: impl Fn(&Disk) -> bool) -> Vec<WipeOutcome> {
         let mut outcomes: Vec<_> = report.iter().map(WipeOutcome::of).collect();
-        self.observe(outcomes.iter().map(|outcome| &outcome.disk).filter(|disk| tracked(disk)));
+        let found = outcomes.iter().map(|outcome| &outcome.disk).filter(|disk| tracked(disk));
+        self.observe(found.clone());
+        for (known, disk) in self.0.iter_mut().zip(found) {
+            known.disk.size_bytes = known.disk.size_bytes.max(disk.size_bytes);
+        }
         outcomes.extend(self.with(DiskStatus::Missing).map(|disk| WipeOutcome::unwiped(disk, WipeResult::Missing)));
         if outcomes.iter().all(|outcome| outcome.result == WipeResult::Wiped) {
             self.accept_new();
@@ -136,6 +235,16 @@ mod tests {
         assert_eq!(known.with(DiskStatus::New).cloned().collect::<Vec<_>>(), disks(&["B"]));
         assert_eq!(wiped(&mut known, &["A", "B"]), [WipeResult::Wiped; 2]);
         assert_eq!(known.with(DiskStatus::Present).count(), 2);
+    }
+
+    #[test]
+    fn volumes_that_share_a_serial_are_told_apart_by_their_sizes() {
+        let volumes = |sizes: [u64; 2]| sizes.map(|size_bytes| Disk { size_bytes, ..Disk::default() });
+        let mut known = KnownDisks::default();
+        known.observe(&volumes([100, 1000]));
+        assert_eq!(known.smaller(&volumes([990, 100])), []);
+        assert_eq!(known.smaller(&volumes([989, 100])).len(), 1);
+        assert_eq!(known.smaller(&volumes([250, 100])).len(), 1);
     }
 
     #[test]

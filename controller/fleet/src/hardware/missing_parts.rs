@@ -1,13 +1,16 @@
 //! The parts that an earlier inventory of a host had, and its last one lacks. Pure.
 //!
 //! A host is expected to have the parts of its last inventory and those that were missing then. So only a host that has
-//! lost something stores anything, and a second boot does not make the loss the norm. Disks and InfiniBand ports have
-//! their own accounts.
+//! lost something stores anything, and a second boot does not make the loss the norm. Whole disks and InfiniBand ports
+//! have their own accounts.
 
-use proto::hardware::Inventory;
+use proto::hardware::{Disk, Inventory};
 use serde::{Deserialize, Serialize};
 
-use super::pairing::{Likeness, unpaired};
+use super::{
+    disks::SmallDisk,
+    pairing::{Likeness, unpaired},
+};
 use crate::records::{End, Repair, Stored, Times, TypedFinding};
 
 const GIB: u64 = 1 << 30;
@@ -60,6 +63,9 @@ pub struct MissingParts {
     parts: Vec<Part>,
     /// The host had so much memory, and has less now.
     former_memory_gib: Option<u64>,
+    /// These disks have lost capacity. What comes back may have a tenant's data, so only a wipe shows that it is back.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    small_disks: Vec<SmallDisk>,
 }
 
 impl MissingParts {
@@ -81,14 +87,48 @@ impl MissingParts {
             Some(installed) => expected_gib.filter(|expected| *expected > installed),
             None => self.former_memory_gib,
         };
-        Self { parts: unpaired(expected, parts_of(next), LIKENESSES), former_memory_gib }
+        Self {
+            parts: unpaired(expected, parts_of(next), LIKENESSES),
+            former_memory_gib,
+            small_disks: self.small_disks.clone(),
+        }
+    }
+
+    /// Returns the disks that have lost capacity.
+    #[must_use]
+    pub fn small_disks(&self) -> &[SmallDisk] {
+        &self.small_disks
+    }
+
+    /// Notes disks that have lost capacity. What was noted of them before is replaced.
+    pub fn add_small_disks(&mut self, disks: Vec<SmallDisk>) {
+        self.small_disks.retain(|noted| !disks.iter().any(|disk| disk.is_same(noted)));
+        self.small_disks.extend(disks);
+    }
+
+    /// Drops what is noted of the disks whose size is accepted.
+    pub fn accept_small_disks(&mut self, is_accepted: impl Fn(&SmallDisk) -> bool) {
+        self.small_disks.retain(|noted| !is_accepted(noted));
+    }
+
+    /// Returns true if a small disk is whole in the inventory `next`, and was not in `last`. It then has to be wiped.
+    #[must_use]
+    pub fn has_regained_capacity(&self, last: &Inventory, next: &Inventory) -> bool {
+        let is_whole_in =
+            |small: &SmallDisk, inventory: &Inventory| inventory.disks.iter().any(|disk| small.is_whole_as(disk));
+        self.small_disks.iter().any(|small| is_whole_in(small, next) && !is_whole_in(small, last))
+    }
+
+    /// Drops what is noted of a disk, which was wiped or has left the host.
+    pub fn forget_disk(&mut self, disk: &Disk) {
+        self.small_disks.retain(|noted| !noted.is_of(disk));
     }
 
     /// Names each of them, for rules and operators.
     #[must_use]
     pub fn names(&self) -> Vec<String> {
         let memory = self.former_memory_gib.map(|gib| format!("memory (the host had {gib} GiB)"));
-        self.parts.iter().map(Part::name).chain(memory).collect()
+        self.parts.iter().map(Part::name).chain(memory).chain(self.small_disks.iter().map(SmallDisk::name)).collect()
     }
 }
 

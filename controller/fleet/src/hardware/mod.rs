@@ -5,6 +5,7 @@
 mod disks;
 mod firmware;
 mod firmware_trial;
+mod gpu_serials;
 mod known_parts;
 mod leak_detectors;
 mod missing_parts;
@@ -16,9 +17,11 @@ mod summary;
 mod verdict;
 mod wipe;
 
-pub use disks::{DiskStatus, KnownDisk, KnownDisks, disk_name};
+pub(crate) use disks::is_smaller;
+pub use disks::{DiskStatus, KnownDisk, KnownDisks, SmallDisk, disk_name};
 pub use firmware::{Installed, Standing};
 pub use firmware_trial::{FirmwareStops, FirmwareTarget, Trial, TrialStage};
+pub use gpu_serials::GpuSerials;
 pub use known_parts::KnownParts;
 pub use leak_detectors::KnownDetectors;
 pub use missing_parts::MissingParts;

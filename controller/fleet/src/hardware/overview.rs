@@ -44,6 +44,7 @@ pub fn overview(hardware: &HostHardware) -> Vec<(&'static str, String)> {
         ("memory", if inventory.memory_bytes == 0 { String::new() } else { format!("{} GiB", bill.memory_gib) }),
         ("NICs", counted(&bill.nics)),
         ("GPUs", counted(&bill.gpus)),
+        ("GPU serials", hardware.gpu_serials.join(", ")),
         ("sectors", if has_only_4k_sectors(&inventory) { ONLY_4K } else { "" }.to_owned()),
     ];
     lines.retain(|(_, value)| !value.is_empty());

@@ -51,7 +51,7 @@ pub struct WipeOutcome {
     pub method: String,
     /// Samples that were read back.
     pub verified_samples: u32,
-    /// Why it has failed, or who has removed or waived it and why.
+    /// Why it has failed and what is not known of it, or who has removed or waived it and why.
     pub detail: String,
     /// The methods that it offers and did not carry out.
     pub refused: Vec<RefusedMethod>,
@@ -114,12 +114,15 @@ impl WipeOutcome {
             "" if report.verified_samples == 0 => "no sample was read back",
             error => error,
         };
+        let result = if detail.is_empty() { WipeResult::Wiped } else { WipeResult::Failed };
+        let unknown = report.unknown.iter().map(|what| format!("not known: {what}"));
+        let remarks = Vec::from_iter([detail.to_owned()].into_iter().chain(unknown).filter(|text| !text.is_empty()));
         Self {
             disk: report.disk.clone().unwrap_or_default(),
-            result: if detail.is_empty() { WipeResult::Wiped } else { WipeResult::Failed },
+            result,
             method: report.method.clone(),
             verified_samples: report.verified_samples,
-            detail: detail.to_owned(),
+            detail: remarks.join("; "),
             refused: report.refused.clone(),
         }
     }

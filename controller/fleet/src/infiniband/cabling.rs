@@ -2,22 +2,26 @@
 //!
 //! # Invariant
 //!
-//! A port that was last seen on another host's known cable is assigned no partition. A port whose cable is not reported
-//! stays as it is.
+//! A port whose GUID has been seen on another host's cable is *in doubt*, and is assigned no partition. So is one
+//! that is missing while another host's GUID is on its cable. The fabric can raise that doubt, but never end it.
 //!
 //! # The failure that it prevents
 //!
 //! A subnet manager gives keys by GUID, and a GUID travels with its adapter. After a mixed-up repair, one tenant's host
-//! would be in another tenant's partition.
+//! would be in another tenant's partition. The fabric shows only pairs of GUID and cable, so the old pairs also come back
+//! if somebody then swaps the cables.
 
-use std::{collections::HashMap, sync::Arc};
+use std::{
+    collections::{HashMap, HashSet},
+    sync::Arc,
+};
 
 use proto::fabric::FabricStatus;
 use types::{Timestamp, infiniband::Guid};
 
 use super::{
-    place::{Cable, ForeignCable, Place, Stranger},
-    port::Port,
+    place::{Cable, Doubt, Place, Stranger},
+    port::{Link, Port},
     ports::HostPorts,
 };
 
@@ -30,6 +34,12 @@ pub struct Cabling {
     versions: HashMap<u64, u64>,
     /// The hosts of these names are known to have these cables.
     owners: HashMap<Cable, Arc<str>>,
+    /// The hosts of these names have these GUIDs.
+    hosts: HashMap<Guid, Arc<str>>,
+    /// Ports have left these cables in a mix-up.
+    left: HashSet<Cable>,
+    /// These cables have the GUID that belongs on them, and nobody doubts it.
+    settled: HashMap<Cable, Guid>,
 }
 
 impl Cabling {
@@ -51,55 +61,117 @@ impl Cabling {
     pub fn learn(&mut self, name: &str, host: &HostPorts) {
         let name = Arc::from(name);
         self.owners.extend(host.known_cables().map(|cable| (cable, Arc::clone(&name))));
-    }
-
-    /// Records where a host's ports are and who is on its cables, and takes misplaced ports out of their partitions.
-    pub fn locate(&self, host: &mut HostPorts, now: Timestamp) {
-        let own_cables = Vec::from_iter(host.known_cables());
-        for port in host.ports.iter_mut().filter(|port| port.is_own()) {
-            self.locate_port(port, &own_cables);
-            if port.place.is_misplaced() {
-                port.want(None, now);
+        self.left.extend(host.ports.iter().flat_map(|port| &port.place.left_cables));
+        for port in host.ports.iter().filter(|port| port.is_own()) {
+            self.hosts.insert(port.guid, Arc::clone(&name));
+            if let Some(cable) = port.place.cable
+                && !port.place.is_in_doubt()
+                && self.occupants.get(&cable) == Some(&port.guid)
+            {
+                self.settled.insert(cable, port.guid);
             }
         }
+    }
+
+    /// Records where a host's ports are and who is on its cables, and takes the ports in doubt out of their partitions.
+    pub fn locate(&self, host: &mut HostPorts, now: Timestamp) {
+        self.drop_lost_cables(host);
+        for port in &mut host.ports {
+            port.place.left_cables.retain(|cable| !self.owners.contains_key(cable));
+        }
+        let owners = Vec::from_iter(host.ports.iter().map(|port| self.other_owner(port, host)));
+        for (port, owner) in host.ports.iter_mut().zip(owners).filter(|(port, _)| port.is_own()) {
+            self.locate_port(port, owner);
+        }
+        host.doubt_replaced_adapters(|port| self.shows(port));
         let strangers = Vec::from_iter(host.ports.iter().map(|port| self.stranger_at(&port.place, host)));
         for (port, stranger) in host.ports.iter_mut().zip(strangers) {
-            port.place.stranger = stranger;
+            if port.is_own() && !port.place.is_in_doubt() {
+                port.place.doubt = stranger.and_then(|stranger| self.displacement(port, stranger));
+            }
+            if port.place.is_in_doubt() {
+                if let (Some(former), Some(present)) = (port.place.stranger, stranger) {
+                    port.place.has_had_many_strangers |= former.guid != present.guid;
+                }
+                port.place.stranger = stranger.or(port.place.stranger.map(|former| self.follow(former)));
+                port.want(None, now);
+            } else {
+                port.place.stranger = stranger;
+            }
         }
     }
 
-    fn locate_port(&self, port: &mut Port, own_cables: &[Cable]) {
+    /// Takes from a host the cables that an operator has given to another. Otherwise an adapter could move between the two
+    /// without leaving its own host's cable.
+    fn drop_lost_cables(&self, host: &mut HostPorts) {
+        let is_lost = |cable: &Cable| self.settled.get(cable).is_some_and(|guid| !host.has(*guid));
+        for cable in Vec::from_iter(host.known_cables().filter(is_lost)) {
+            host.ports.iter_mut().for_each(|port| port.place.disown(cable));
+        }
+    }
+
+    /// Returns the name of the other host on whose cable a port is. A port in doubt gets the cable that the other
+    /// host has left under it.
+    fn other_owner(&self, port: &Port, host: &HostPorts) -> Option<&str> {
+        let cable = self.cables.get(&port.guid)?;
+        let was_there = port.place.foreign_cable() == Some(*cable);
+        if host.known_cables().any(|own| own == *cable) {
+            return None;
+        }
+        match self.owners.get(cable) {
+            Some(owner) => Some(owner),
+            None if self.left.contains(cable) && !was_there => Some("an earlier mix-up"),
+            None => None,
+        }
+    }
+
+    fn locate_port(&self, port: &mut Port, other_owner: Option<&str>) {
         let place = &mut port.place;
-        if place.is_vouched && self.versions.get(&port.guid.number()) != Some(&port.version) {
-            // The report is older than the inventory.
-            return;
-        }
-        let is_vouched = std::mem::take(&mut place.is_vouched);
+        let is_older_than_inventory = place.is_vouched && self.versions.get(&port.guid.number()) != Some(&port.version);
+        let is_vouched = std::mem::replace(&mut place.is_vouched, is_older_than_inventory);
         let Some(&cable) = self.cables.get(&port.guid) else { return };
-        if is_vouched || place.cable == Some(cable) {
+        if let Some(owner) = other_owner {
+            place.doubt = Some(Doubt::Cable { cable, host: owner.to_owned(), has_left: false });
+            return;
+        }
+        if let Some(Doubt::Cable { has_left, .. }) = &mut place.doubt {
+            *has_left = true;
+        }
+        if is_older_than_inventory {
+            return;
+        }
+        if is_vouched || place.cable.is_none_or(|known| known == cable) {
             place.settle_on(cable);
-            return;
+        } else {
+            place.new_cable = Some(cable);
         }
-        if place.foreign.as_ref().is_some_and(|foreign| foreign.cable == cable) {
-            return;
+    }
+
+    /// Returns the doubt of a port that is not on the fabric while another host's is on its cable. The two may have changed
+    /// places, with that host still off.
+    fn displacement(&self, port: &Port, stranger: Stranger) -> Option<Doubt> {
+        if self.cables.contains_key(&port.guid) {
+            return None;
         }
-        place.foreign = None;
-        match self.owners.get(&cable) {
-            Some(owner) if !own_cables.contains(&cable) => {
-                place.foreign = Some(ForeignCable { cable, host: owner.to_string() });
-            }
-            _ if place.cable.is_none() => place.cable = Some(cable),
-            _ => place.new_cable = Some(cable),
-        }
+        Some(Doubt::Displaced { by: stranger.guid, host: self.hosts.get(&stranger.guid)?.to_string() })
+    }
+
+    /// Returns true if the port's GUID is on the fabric. Some subnet managers name no cables.
+    fn shows(&self, port: &Port) -> bool {
+        if self.cables.is_empty() { matches!(port.link, Link::Active(_)) } else { self.cables.contains_key(&port.guid) }
+    }
+
+    /// Returns a former stranger with the cable that it is on now.
+    fn follow(&self, stranger: Stranger) -> Stranger {
+        Stranger { cable: self.cables.get(&stranger.guid).copied().unwrap_or(stranger.cable), ..stranger }
     }
 
     fn stranger_at(&self, place: &Place, host: &HostPorts) -> Option<Stranger> {
         for cable in place.known_cables() {
             let Some(&guid) = self.occupants.get(&cable) else { continue };
-            let is_hosts_guid = host.ports.iter().any(|port| port.guid == guid && port.is_own());
             let has_gone_to_sibling =
                 place.new_cable != Some(cable) && host.ports.iter().any(|port| port.place.new_cable == Some(cable));
-            if !is_hosts_guid && !has_gone_to_sibling {
+            if !host.has(guid) && !has_gone_to_sibling {
                 return Some(Stranger { guid, cable });
             }
         }

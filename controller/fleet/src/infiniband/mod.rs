@@ -20,7 +20,8 @@
 //! 1. The host's inventory names its ports: [`HostPorts::take_inventory`].
 //! 2. The driver `infiniband` assigns each port a partition or none: [`Port::want`].
 //! 3. A reading confirms the assignment, or shows surplus keys: [`Port::take`].
-//! 4. A port on another host's cable loses its assignment: [`Cabling::locate`].
+//! 4. A port on another host's cable is in doubt, and loses its assignment: [`Cabling::locate`]. An inventory,
+//!    [`HostPorts::take_serials`] or an operator ends the doubt.
 //! 5. [`Standing`] compares the stored ports with the instance's request, for rules, tenants and operators.
 //!
 //! # Limits
@@ -34,11 +35,15 @@ mod port;
 mod port_state;
 mod ports;
 mod repair;
+mod serials;
 mod standing;
+#[cfg(test)]
+mod tests;
 
 pub use cabling::Cabling;
 pub use place::{Cable, Place};
 pub use port::{Link, Membership, Port};
 pub use port_state::PortState;
 pub use ports::{FabricState, HostPorts, MissingPort};
+pub use repair::WrongSlot;
 pub use standing::Standing;

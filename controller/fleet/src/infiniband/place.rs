@@ -18,14 +18,25 @@ impl fmt::Display for Cable {
     }
 }
 
-/// A known cable of another host.
+/// Why a port's adapter may be in another machine. The port has no key until a witness of its host ends the doubt.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct ForeignCable {
-    pub(super) cable: Cable,
-    pub(super) host: String,
+#[serde(untagged)]
+pub(super) enum Doubt {
+    /// The port's GUID has been seen on this cable of that host.
+    Cable {
+        cable: Cable,
+        host: String,
+        /// The GUID has since been seen on a cable that is no other host's.
+        #[serde(default, skip_serializing_if = "Not::not")]
+        has_left: bool,
+    },
+    /// While the port was not on the fabric, this other host's GUID was on its cable.
+    Displaced { by: Guid, host: String },
+    /// The host's BMC shows another adapter in place of the one with this serial number.
+    Serial { replaced: String },
 }
 
-/// A GUID that a host does not have, on one of that host's cables.
+/// A GUID that a host does not have, with the cable on which it was last seen.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Stranger {
     pub(super) guid: Guid,
@@ -39,19 +50,24 @@ pub struct Place {
     /// The port was first seen on this cable, or an inventory or an operator has confirmed it there.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) cable: Option<Cable>,
-    /// The port was on this cable before `cable`. It does not count as its host's, unless [the move is
-    /// undone](Self::disown).
-    #[serde(skip_serializing_if = "Option::is_none")]
-    former_cable: Option<Cable>,
     /// The port has since been seen on this cable, which was no other host's. Both cables count as its host's.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) new_cable: Option<Cable>,
-    /// The port was last seen on this cable. That outlasts the link, and whatever becomes of the other host.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub(super) foreign: Option<ForeignCable>,
+    /// An operator's word has moved the port away from these cables, which may now lead to the other host of the mix-up.
+    /// They count as that host's until one is known to have them.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) left_cables: Vec<Cable>,
+    /// The doubt outlasts the link, the GUID's return, and whatever becomes of the other host.
+    #[serde(alias = "foreign", skip_serializing_if = "Option::is_none")]
+    pub(super) doubt: Option<Doubt>,
+    /// This GUID is on the port's cable. A port in doubt keeps the last one, which may be the adapter in its slot.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) stranger: Option<Stranger>,
-    /// An inventory has just shown the adapter in its host, so the cable of its next reading is the right one.
+    /// More than one other GUID has been on its cable since the doubt began.
+    #[serde(skip_serializing_if = "Not::not")]
+    pub(super) has_had_many_strangers: bool,
+    /// An inventory has just shown the adapter in its host, so the cable of its next reading is the right one, unless
+    /// that is another host's.
     #[serde(skip_serializing_if = "Not::not")]
     pub(super) is_vouched: bool,
 }
@@ -61,21 +77,53 @@ impl Place {
         Self { cable, ..Self::default() }
     }
 
-    /// Makes `cable` the port's only known one, and forgets how the fabric differed.
+    /// Makes `cable` the port's only known one.
     pub(super) fn settle_on(&mut self, cable: Cable) {
-        let former_cable = if self.cable == Some(cable) { self.former_cable } else { self.cable };
-        *self = Self { former_cable, ..Self::on(Some(cable)) };
+        self.cable = Some(cable);
+        self.new_cable = None;
     }
 
-    /// Stops counting `cable` as its host's. If the port had settled on it, its former cable is its own again.
+    /// Returns the place that an operator's word gives a port: it is on `cable`, and nothing is in doubt.
+    pub(super) fn moved_to(&self, cable: Option<Cable>) -> Self {
+        let mut left_cables = Vec::new();
+        for left in self.known_cables().chain(self.left_cables.iter().copied()) {
+            if Some(left) != cable && !left_cables.contains(&left) {
+                left_cables.push(left);
+            }
+        }
+        Self { left_cables, ..Self::on(cable) }
+    }
+
+    /// Stops counting `cable` as its host's.
     pub(super) fn disown(&mut self, cable: Cable) {
         if self.new_cable == Some(cable) {
             self.new_cable = None;
         }
         if self.cable == Some(cable) {
-            self.cable = self.former_cable.take();
+            self.cable = self.new_cable.take();
         }
-        self.stranger.take_if(|stranger| stranger.cable == cable);
+    }
+
+    /// Ends the doubt, because an inventory or the BMC shows the adapter in its host. That is not enough while the GUID is
+    /// on another host's cable, where a tenant may have forged it.
+    pub(super) fn witness(&mut self) {
+        if self.foreign_cable().is_none() && self.doubt.take().is_some() {
+            self.stranger = None;
+            self.has_had_many_strangers = false;
+        }
+    }
+
+    /// Returns the other host's cable that the port is still on.
+    pub(super) fn foreign_cable(&self) -> Option<Cable> {
+        match self.doubt {
+            Some(Doubt::Cable { cable, has_left: false, .. }) => Some(cable),
+            _ => None,
+        }
+    }
+
+    /// Returns the cable on which the port was last seen, whoever's it is.
+    pub(super) fn seen_cable(&self) -> Option<Cable> {
+        self.foreign_cable().or(self.last_cable())
     }
 
     /// Returns the host's own cable on which the port was last seen.
@@ -88,21 +136,38 @@ impl Place {
         self.new_cable.into_iter().chain(self.cable)
     }
 
-    /// Returns true if the port is on another host's cable, and so must have no key.
+    /// Returns true if the port's adapter may be in another machine, so that the port must have no key.
+    #[must_use]
+    pub fn is_in_doubt(&self) -> bool {
+        self.doubt.is_some()
+    }
+
+    /// Returns true if the port must have no key.
+    #[deprecated = "use `is_in_doubt`"]
     #[must_use]
     pub fn is_misplaced(&self) -> bool {
-        self.foreign.is_some()
+        self.is_in_doubt()
     }
 
     /// Says how the port is mixed up with another. Each text goes on from the port's name.
     #[must_use]
     pub fn conflicts(&self) -> Vec<String> {
-        let mut conflicts = Vec::new();
-        if let Some(ForeignCable { cable, host }) = &self.foreign {
-            conflicts.push(format!("is on the cable {cable} of {host}"));
-        }
-        if let Some(Stranger { guid, cable }) = self.stranger {
-            conflicts.push(format!("has the GUID {guid} on its cable {cable}"));
+        let mut conflicts = Vec::from_iter(self.doubt.iter().map(|doubt| match doubt {
+            Doubt::Cable { cable, host, has_left: false } => format!("is on the cable {cable} of {host}"),
+            Doubt::Cable { cable, host, has_left: true } => {
+                format!("was on the cable {cable} of {host}, so its adapter may be in that machine")
+            }
+            Doubt::Displaced { host, .. } => format!("may be in {host}, whose adapter has taken its place"),
+            Doubt::Serial { replaced } => {
+                format!("may be in another machine, as the BMC no longer shows the adapter {replaced}")
+            }
+        }));
+        match self.stranger {
+            Some(Stranger { guid, cable }) if self.known_cables().any(|own| own == cable) => {
+                conflicts.push(format!("has the GUID {guid} on its cable {cable}"));
+            }
+            Some(Stranger { guid, .. }) => conflicts.push(format!("had the GUID {guid} on its cable")),
+            None => {}
         }
         conflicts
     }

@@ -78,6 +78,9 @@ pub struct Port {
     /// Another host, named here, reported this GUID first. The driver neither assigns nor reads such a port.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub taken_by: Option<String>,
+    /// An operator has said that the GUID is in that other host.
+    #[serde(default, skip_serializing_if = "Not::not")]
+    pub(super) is_given_up: bool,
     /// The port belongs on this cable.
     #[serde(default)]
     pub place: Place,
@@ -119,6 +122,7 @@ impl Port {
             is_spare: false,
             is_gone: false,
             taken_by: None,
+            is_given_up: false,
             place: Place::default(),
             wanted: None,
             version: now.micros(),
@@ -137,6 +141,11 @@ impl Port {
         format!("{} in {}", self.guid, self.slot)
     }
 
+    /// Returns the PCI address of the port's adapter, without its function.
+    pub(super) fn adapter(&self) -> &str {
+        self.slot.split(['.', '/']).next().unwrap_or_default()
+    }
+
     /// Returns true if the host has the port, and no other host has its GUID.
     pub(super) fn is_own(&self) -> bool {
         !self.is_gone && self.taken_by.is_none()
@@ -147,18 +156,19 @@ impl Port {
         !self.is_down_for_host || self.place.cable.is_some() || matches!(self.link, Link::Active(_) | Link::Down)
     }
 
-    /// Returns the port's LID if the port is active, unless it is on another host's cable.
+    /// Returns the port's LID if the port is active, unless it is in doubt.
     #[must_use]
     pub fn usable_lid(&self) -> Option<u16> {
         match self.link {
-            Link::Active(lid) if !self.place.is_misplaced() => Some(lid),
+            Link::Active(lid) if !self.place.is_in_doubt() => Some(lid),
             _ => None,
         }
     }
 
     /// Takes in what a later inventory says of the port. That inventory proves in which host the adapter is.
     pub(super) fn update_from(&mut self, reported: Self) {
-        if self.is_gone || self.place.is_misplaced() || self.place.new_cable.is_some() {
+        self.place.witness();
+        if self.is_gone || self.place.new_cable.is_some() {
             self.place.is_vouched = true;
             self.version = reported.version.max(self.version.saturating_add(1));
         }
@@ -167,6 +177,7 @@ impl Port {
         self.device = reported.device;
         self.is_down_for_host = reported.is_down_for_host;
         self.taken_by = reported.taken_by;
+        self.is_given_up = false;
         self.is_gone = false;
     }
 

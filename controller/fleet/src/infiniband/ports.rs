@@ -15,6 +15,7 @@ use types::{
 use super::{
     place::{Cable, Place},
     port::Port,
+    serials::AdapterSerials,
 };
 use crate::records::{End, Finding, FindingId, HostRecord, Repair, Stored, Times, TypedFinding};
 
@@ -66,6 +67,9 @@ pub struct HostPorts {
     /// These subnet managers may still list the host in a partition that it has left, and would put it back there.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub outdated_managers: BTreeSet<Guid>,
+    /// An inventory or an operator's word resets these, since either proves which adapters the host has now.
+    #[serde(default, skip_serializing_if = "AdapterSerials::is_empty")]
+    pub(super) serials: AdapterSerials,
 }
 
 impl HostPorts {
@@ -99,6 +103,7 @@ impl HostPorts {
             self.ports.iter().filter(|port| port.is_spare && !port.was_linked()).map(|port| port.slot.clone()),
         );
         self.note_losses(&reported);
+        self.serials = AdapterSerials::default();
 
         let mut newcomers = Vec::new();
         for mut port in reported {
@@ -152,6 +157,11 @@ impl HostPorts {
 
     pub(super) fn sort(&mut self) {
         self.ports.sort_by(|left, right| left.slot.cmp(&right.slot).then(left.guid.cmp(&right.guid)));
+    }
+
+    /// Returns true if the host has a port with this GUID, and no other host has.
+    pub(super) fn has(&self, guid: Guid) -> bool {
+        self.ports.iter().any(|port| port.guid == guid && port.is_own())
     }
 
     /// Returns the cables that lead to the host, including those of missing ports.

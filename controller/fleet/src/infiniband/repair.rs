@@ -1,7 +1,7 @@
 //! Changes a host's ports on an operator's word, without an inventory.
 //!
-//! The fabric shows swapped cables and swapped adapters alike, and the wrong guess joins two tenants. So a caller has to
-//! be told which it was whenever [`HostPorts::mix_up`] finds something.
+//! The word says which adapter is in a slot. Its port then belongs on the cable on which its GUID was last seen. If that
+//! is out of date, the next report raises the doubt again.
 
 use std::{collections::BTreeSet, mem};
 
@@ -11,47 +11,161 @@ use types::{
 };
 
 use super::{
-    place::Place,
+    place::{Cable, Stranger},
     port::{Link, Port},
     ports::HostPorts,
+    serials::AdapterSerials,
 };
 
+/// Why a GUID cannot be put into a slot.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum WrongSlot {
+    /// The host has only these slots.
+    #[error("it has no such slot, only {0}")]
+    Unknown(String),
+    /// The host has the GUID in this other slot.
+    #[error("it has that GUID in {0}")]
+    Other(String),
+}
+
 impl HostPorts {
-    /// Describes the first port that may be in another machine: it is on another host's cable, or it is still active
-    /// while another GUID is on its own.
+    /// Describes the first port that may be in another machine: it is in doubt, or it is still active while another GUID
+    /// is on its cable.
     #[must_use]
     pub fn mix_up(&self) -> Option<String> {
         let is_mixed_up = |port: &&Port| {
-            port.place.is_misplaced() || (port.place.stranger.is_some() && matches!(port.link, Link::Active(_)))
+            port.place.is_in_doubt() || (port.place.stranger.is_some() && matches!(port.link, Link::Active(_)))
         };
         let port = self.ports.iter().find(is_mixed_up)?;
         Some(format!("{} {}", port.name(), port.place.conflicts().join(", and ")))
     }
 
-    /// Returns the GUIDs that are on the host's cables, and are not its own.
+    /// Returns the GUIDs that are on the host's cables, or were when a doubt began, and are not its own.
     #[must_use]
     pub fn strangers(&self) -> Vec<Guid> {
-        self.ports.iter().filter_map(|port| Some(port.place.stranger?.guid)).collect()
+        self.strangers_by_slot().into_iter().map(|(_, guid)| guid).collect()
     }
 
-    /// Lets one of the [strangers](Self::strangers) replace the port whose cable it is on, and says so. It may have
-    /// `keys` from another host. It takes that port's slot and model, by which an instance names it.
-    pub fn take_in(&mut self, guid: Guid, keys: BTreeSet<PKey>, now: Timestamp) -> Option<String> {
-        let old = self.ports.iter_mut().find(|port| port.place.stranger.is_some_and(|other| other.guid == guid))?;
+    /// Returns the [strangers](Self::strangers), each with the slot that it seems to be in. The fabric is not
+    /// believed where it contradicts an operator, an inventory or itself.
+    #[must_use]
+    pub fn strangers_by_slot(&self) -> Vec<(String, Guid)> {
+        let found = self.ports.iter().filter_map(|port| Some((port, port.place.stranger?.guid)));
+        let believed = found.filter(|(port, guid)| match port.taken_by {
+            _ if port.place.has_had_many_strangers => false,
+            None => true,
+            Some(_) if port.is_given_up => port.guid != *guid,
+            Some(_) => port.guid == *guid,
+        });
+        believed.map(|(port, guid)| (port.slot.clone(), guid)).collect()
+    }
+
+    /// Takes the word that the host has the adapters that are listed for it. Returns a sentence for each doubt that ends.
+    pub fn confirm_adapters(&mut self) -> Vec<String> {
+        let said = Vec::from_iter(self.ports.iter_mut().filter_map(confirm));
+        if !said.is_empty() {
+            self.serials = AdapterSerials::default();
+        }
+        said
+    }
+
+    /// Takes the word that the port with this GUID is in a slot of this host, whose name is `name`. The host that has had
+    /// the GUID so far loses it. Returns a sentence if that changes anything.
+    ///
+    /// # Errors
+    /// Fails if the host has no such slot, or has the GUID in another one.
+    pub fn put_in_slot(
+        &mut self,
+        slot: &str,
+        guid: Guid,
+        name: &str,
+        former_host: Option<&mut Self>,
+        now: Timestamp,
+    ) -> Result<Option<String>, WrongSlot> {
+        if let Some(own) = self.ports.iter_mut().find(|port| port.guid == guid && port.is_own()) {
+            if own.slot != slot {
+                return Err(WrongSlot::Other(own.slot.clone()));
+            }
+            let said = confirm(own);
+            if said.is_some() {
+                self.serials = AdapterSerials::default();
+            }
+            return Ok(said);
+        }
+        let present = || self.ports.iter().filter(|port| !port.is_gone);
+        let Some(old) = present().find(|port| port.slot == slot) else {
+            return Err(WrongSlot::Unknown(Vec::from_iter(present().map(|port| port.slot.as_str())).join(", ")));
+        };
+        let mut cable = self.cable_of(guid);
+        let mut keys = BTreeSet::new();
+        if let Some(former_host) = former_host {
+            cable = former_host.cable_of(guid).or(cable);
+            keys = former_host.give_up(guid, name, now);
+            former_host.exchange_cable(guid, cable, old);
+        }
+        Ok(self.replace(slot, guid, cable, keys, now))
+    }
+
+    /// Returns true if the host has this GUID, and nothing suggests that its adapter has left.
+    #[must_use]
+    pub fn has_in_place(&self, guid: Guid) -> bool {
+        let is_in_place = |port: &Port| port.usable_lid().is_some() && port.place.stranger.is_none();
+        self.ports.iter().any(|port| port.guid == guid && port.is_own() && is_in_place(port))
+    }
+
+    /// Returns the cable on which this host has last seen a GUID.
+    fn cable_of(&self, guid: Guid) -> Option<Cable> {
+        if let Some(own) = self.ports.iter().find(|port| port.guid == guid && port.is_own()) {
+            // An adapter whose host is off can have been moved since.
+            return if own.link == Link::Down { None } else { own.place.seen_cable() };
+        }
+        let mut strangers = self.ports.iter().filter_map(|port| port.place.stranger);
+        strangers.find(|stranger| stranger.guid == guid).map(|stranger| stranger.cable)
+    }
+
+    /// Gives the slot that has lost `guid` the cable of the port that it has `displaced`, if `guid` has taken its own
+    /// `cable` along. The displaced adapter is then recognised there.
+    fn exchange_cable(&mut self, guid: Guid, cable: Option<Cable>, displaced: &Port) {
+        let Some(vacant) = self.ports.iter_mut().find(|port| port.guid == guid) else { return };
+        if cable.is_none() || vacant.place.last_cable() != cable {
+            return;
+        }
+        let other_cable = displaced.place.seen_cable().filter(|other| Some(*other) != cable);
+        vacant.place = vacant.place.moved_to(other_cable);
+        if displaced.is_own() {
+            vacant.place.stranger = other_cable.map(|cable| Stranger { guid: displaced.guid, cable });
+        }
+    }
+
+    /// Replaces the port in a slot, and says so. The new one may have `keys` from another host. It takes the old one's
+    /// model, by which an instance names it.
+    fn replace(
+        &mut self,
+        slot: &str,
+        guid: Guid,
+        cable: Option<Cable>,
+        keys: BTreeSet<PKey>,
+        now: Timestamp,
+    ) -> Option<String> {
+        let old = self.ports.iter_mut().find(|port| port.slot == slot && !port.is_gone)?;
         let mut new = Port::new(guid, old.slot.clone(), old.vendor.clone(), old.device.clone(), now);
-        new.place = Place::on(mem::take(&mut old.place).stranger.map(|stranger| stranger.cable));
+        let old_place = mem::take(&mut old.place);
+        // A slot that has lost its adapter to another host may have lost its cable too.
+        let expected_cable = if old.is_given_up { None } else { old_place.last_cable() };
+        new.place = old_place.moved_to(cable.or(expected_cable));
         new.surplus = keys;
         old.is_gone = true;
         old.want(None, now);
-        let said = format!("{guid} is the port in {}", old.slot);
 
         for former in self.ports.extract_if(.., |port| port.guid == guid) {
             new.surplus.extend(former.keys());
         }
         self.ports.push(new);
+        self.serials = AdapterSerials::default();
         self.drop_gone();
         self.sort();
-        Some(said)
+        Some(format!("{guid} is the port in {slot}"))
     }
 
     /// Leaves a GUID to the host that its adapter is in now. Returns the keys that the port may have.
@@ -59,9 +173,10 @@ impl HostPorts {
         let Some(port) = self.ports.iter_mut().find(|port| port.guid == guid) else { return BTreeSet::new() };
         let keys = port.keys().collect();
         // The slot keeps its cable, on which the next adapter is recognised.
-        port.place.foreign = None;
+        port.place.doubt = None;
         *port = Port {
             taken_by: Some(new_host.to_owned()),
+            is_given_up: true,
             is_gone: port.is_gone,
             place: mem::take(&mut port.place),
             ..Port::new(guid, port.slot.clone(), port.vendor.clone(), port.device.clone(), now)
@@ -70,31 +185,10 @@ impl HostPorts {
         keys
     }
 
-    /// Leaves to `new_host` the cable on which it has found the GUID, in case this host counts that cable as its own.
-    ///
-    /// That happens if an earlier answer was wrong, or outdated by a further swap. If both hosts kept the cable, each
-    /// would take the adapter on it from the other, together with the partition.
-    pub fn give_up_cable(&mut self, guid: Guid, new_host: &Self) {
-        let mut strangers = new_host.ports.iter().filter_map(|port| port.place.stranger);
-        let Some(found) = strangers.find(|stranger| stranger.guid == guid) else { return };
-        for port in &mut self.ports {
-            port.place.disown(found.cable);
-        }
-    }
-
-    /// Counts the other hosts' cables that its ports are on as new cables of its own.
-    pub fn adopt_foreign_cables(&mut self) {
-        for port in &mut self.ports {
-            if let Some(foreign) = port.place.foreign.take() {
-                port.place.new_cable = Some(foreign.cable);
-            }
-        }
-    }
-
     /// Makes each new cable its port's only known one, and says so.
     pub fn confirm_new_cables(&mut self) -> Vec<String> {
         let mut said = Vec::new();
-        for port in self.ports.iter_mut().filter(|port| !port.place.is_misplaced()) {
+        for port in self.ports.iter_mut().filter(|port| !port.place.is_in_doubt()) {
             if let Some(cable) = port.place.new_cable {
                 port.place.settle_on(cable);
                 said.push(format!("{} is on the cable {cable}", port.name()));
@@ -102,4 +196,36 @@ impl HostPorts {
         }
         said
     }
+
+    /// Lets one of the [strangers](Self::strangers) replace the port whose cable it is on, and says so.
+    #[deprecated = "use `put_in_slot`"]
+    pub fn take_in(&mut self, guid: Guid, keys: BTreeSet<PKey>, now: Timestamp) -> Option<String> {
+        let (slot, _) = self.strangers_by_slot().into_iter().find(|(_, stranger)| *stranger == guid)?;
+        self.replace(&slot, guid, self.cable_of(guid), keys, now)
+    }
+
+    /// Leaves to `new_host` the cable on which it has found the GUID.
+    #[deprecated = "use `put_in_slot`"]
+    pub fn give_up_cable(&mut self, guid: Guid, new_host: &Self) {
+        if let Some(cable) = new_host.cable_of(guid) {
+            self.ports.iter_mut().for_each(|port| port.place.disown(cable));
+        }
+    }
+
+    /// Counts the other hosts' cables that its ports are on as its own.
+    #[deprecated = "use `confirm_adapters`"]
+    pub fn adopt_foreign_cables(&mut self) {
+        self.confirm_adapters();
+    }
+}
+
+/// Ends a port's doubt, and says so.
+fn confirm(port: &mut Port) -> Option<String> {
+    if !port.place.is_in_doubt() {
+        return None;
+    }
+    let cable = port.place.seen_cable();
+    port.place = port.place.moved_to(cable);
+    let on_cable = cable.map(|cable| format!(", on the cable {cable}")).unwrap_or_default();
+    Some(format!("{} is in this host{on_cable}", port.name()))
 }

@@ -125,7 +125,7 @@ impl<'a> Standing<'a> {
         if port.taken_by.is_some() {
             return PortState::Conflict;
         }
-        if port.place.is_misplaced() {
+        if port.place.is_in_doubt() {
             return PortState::Misplaced;
         }
         match port.link {

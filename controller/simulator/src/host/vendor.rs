@@ -31,6 +31,8 @@ pub(super) struct VendorState {
     pub(super) uefi_password: String,
     pub(super) next_uefi_password: Option<String>,
     pub(super) boots: u32,
+    /// The host's firmware gets new accounts at each boot.
+    pub(super) has_firmware_accounts: bool,
     /// When the boot began that has not ended yet.
     pub(super) boot_began: Option<Instant>,
     pub(super) requests: usize,
@@ -88,6 +90,7 @@ impl Vendor {
             resources,
             pending: BTreeMap::new(),
             tags: 1,
+            has_firmware_accounts: false,
             user: BMC_USER.to_owned(),
             password: BMC_PASSWORD.to_owned(),
             uefi_password: profile.first_password.clone(),
@@ -217,6 +220,7 @@ impl Vendor {
         self.take_firmware(false);
         self.with(|state| {
             state.boots += 1;
+            super::accounts::replace_firmware_accounts(state);
             state.tags += 1;
             let system = self.profile.system.clone();
             let jobs = std::mem::take(&mut state.scheduled);

@@ -57,6 +57,10 @@ fn machine(report: &CheckReport) -> String {
     for (component, version) in report.firmware.iter().flat_map(|firmware| &firmware.versions) {
         lines.push(("firmware", format!("{component} {}", known(Some(version.clone())))));
     }
+    if report.makes_firmware_accounts == Some(true) {
+        let effect = "the BMC makes them for the host's firmware, which can cost a restart after each tenant";
+        lines.push(("accounts", effect.to_owned()));
+    }
     lines.push(("sensors", known(report.sensors.as_ref().map(sensors))));
     fields(&lines)
 }

@@ -14,22 +14,33 @@ pub(crate) struct AcceptPartsArgs {
     /// What has moved between this host and another; the wrong answer can join two tenants
     #[arg(long, value_name = "WHAT", value_parser = ["cables", "adapters"])]
     moved: Option<String>,
+    /// An InfiniBand port that you have found in the host, with its slot as in `ib status`; it corrects a wrong answer
+    #[arg(long = "port", value_name = "SLOT=GUID", conflicts_with = "moved")]
+    ports: Vec<String>,
+    /// Confirms that `--port` takes a working port from the host of this name
+    #[arg(long, value_name = "HOST", requires = "ports")]
+    take_from: Vec<String>,
 }
 
 impl AcceptPartsArgs {
     pub(super) async fn run(self, mut controller: Controller, format: Format) -> Result<String, Failure> {
-        let Self { host, missing, moved } = self;
-        let request = AcceptPartsRequest { host: host.clone(), missing, moved: moved.unwrap_or_default() };
+        let Self { host, missing, moved, ports, take_from } = self;
+        let has_answered = moved.is_some();
+        let request =
+            AcceptPartsRequest { host: host.clone(), missing, moved: moved.unwrap_or_default(), ports, take_from };
         let failure = controller.failure();
         let parts = controller.site.accept_parts(request).await.map_err(failure)?.into_inner();
-        format.answer(&parts, |parts| text(&host, parts))
+        format.answer(&parts, |parts| text(&host, parts, has_answered))
     }
 }
 
-fn text(host: &str, parts: &AcceptedParts) -> String {
+fn text(host: &str, parts: &AcceptedParts, has_answered: bool) -> String {
     let mut lines = Vec::from_iter(parts.accepted.iter().map(|change| format!("{host}: {change}")));
     if lines.is_empty() {
         lines.push(format!("{host}: the site has seen nothing to take in"));
+        if has_answered {
+            lines.push("To correct an earlier answer, name the adapter with --port.".to_owned());
+        }
     }
     if !parts.missing.is_empty() {
         lines.push(format!("still missing: {}", parts.missing.join(", ")));

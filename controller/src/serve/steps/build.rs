@@ -185,6 +185,7 @@ fn reconciler(
         new_password_command: config.bmc.new_password_command.clone(),
         new_uefi_password_command: config.bmc.new_uefi_password_command.clone(),
         platform_certificate: config.bmc.platform_certificate.clone(),
+        own_accounts: config.bmc.own_accounts.clone(),
         dpu_install_url: config.dpu_install.as_ref().and(config.boot.as_ref()).map(|boot| boot.url.to_string()),
         ..site.reconcile_settings()
     };

@@ -56,6 +56,64 @@ async fn forget(site: &ManagedSite, disk: &str) -> Result<(), Status> {
 }
 
 #[tokio::test]
+async fn a_disk_that_has_lost_capacity_withholds_its_host_until_a_wipe_finds_it_whole_or_an_operator_accepts() {
+    let site = ManagedSite::start(1, "Ready").await;
+    let sized = |size_bytes| {
+        let disk = Some(proto::hardware::Disk { size_bytes, ..super::disk("A") });
+        Some(vec![DiskWipe { disk, unknown: vec!["whether it hides capacity (no answer)".into()], ..wiped("A") }])
+    };
+    let lost = async || {
+        let alerts = site.explain(1).await.alerts;
+        String::from_iter(alerts.into_iter().filter(|alert| alert.probe == "PartMissing").map(|alert| alert.message))
+    };
+    report(&site, &["A"]).await.unwrap();
+    for (bytes, is_lost) in [(3_810_000_000_000, false), (960_000_000_000, true), (3_840_000_000_000, false)] {
+        assert_eq!(clean(&site, sized(bytes)).await, "");
+        // An inventory also counts the capacity outside the namespaces.
+        report(&site, &["A"]).await.unwrap();
+        assert_eq!(lost().await.contains("capacity of disk A (960 GB of 3841 GB left)"), is_lost);
+        let record = records(&site, of_first_host()).await.wipes.remove(0);
+        assert_eq!(
+            (record.size_bytes, record.detail.as_str()),
+            (bytes, "not known: whether it hides capacity (no answer)")
+        );
+    }
+
+    clean(&site, sized(960_000_000_000)).await;
+    let request = site::AcceptPartsRequest { host: "host-1".into(), missing: true, ..Default::default() };
+    site.operators.accept_parts(Request::new(request)).await.unwrap();
+    report(&site, &["A"]).await.unwrap();
+    clean(&site, sized(960_000_000_000)).await;
+    assert_eq!(lost().await, "");
+}
+
+#[tokio::test]
+async fn an_overwrite_of_a_part_of_a_disk_is_no_wipe() {
+    let site = ManagedSite::start(1, "Ready").await;
+    report(&site, &["A"]).await.unwrap();
+    for (size_bytes, share) in [(960_000_000_000, "960 GB"), (0, "nothing")] {
+        let disk = Some(proto::hardware::Disk { size_bytes, ..super::disk("A") });
+        let reason = clean(&site, Some(vec![DiskWipe { disk, method: "overwrite".into(), ..wiped("A") }])).await;
+        assert_eq!(reason, format!("disk A was not wiped: `overwrite` has reached only {share} of 3841 GB"));
+    }
+}
+
+#[tokio::test]
+async fn capacity_that_comes_back_to_a_free_host_is_wiped() {
+    let site = ManagedSite::start(1, "Ready").await;
+    report(&site, &["A"]).await.unwrap();
+    let mut small = inventory(1, &["A"], 8);
+    let Some(forge::machine_discovery_info::DiscoveryData::Info(info)) = &mut small.discovery_data else {
+        unreachable!()
+    };
+    info.inventory.as_mut().unwrap().disks[0].size_bytes /= 4;
+    site.forge.discover_machine(Request::new(small)).await.unwrap();
+    assert!(!site.record(1).await.is_cleaning_due());
+    report(&site, &["A"]).await.unwrap();
+    assert!(site.record(1).await.is_cleaning_due());
+}
+
+#[tokio::test]
 async fn a_cleaning_has_to_account_for_every_disk() {
     let failed = DiskWipe { error: "sanitize failed\0".into(), ..wiped("B") };
     let unverified = DiskWipe { verified_samples: 0, ..wiped("B") };

@@ -57,7 +57,15 @@ impl Fabric {
     }
 
     pub(super) async fn accept(&self, n: usize, moved: &str, missing: bool) -> Result<AcceptedParts, Status> {
-        let request = AcceptPartsRequest { host: format!("host-{n}"), moved: moved.into(), missing };
+        let request =
+            AcceptPartsRequest { host: format!("host-{n}"), moved: moved.into(), missing, ..Default::default() };
+        Ok(self.operators.accept_parts(Request::new(request)).await?.into_inner())
+    }
+
+    pub(super) async fn name_port(&self, n: usize, port: &str, take_from: &str) -> Result<AcceptedParts, Status> {
+        let take_from = vec![take_from.to_owned()];
+        let request =
+            AcceptPartsRequest { host: format!("host-{n}"), ports: vec![port.into()], take_from, ..Default::default() };
         Ok(self.operators.accept_parts(Request::new(request)).await?.into_inner())
     }
 
@@ -71,7 +79,7 @@ impl Fabric {
 }
 
 #[tokio::test]
-async fn a_guid_has_no_key_on_another_hosts_cable_until_it_is_back() {
+async fn a_guid_that_was_on_another_hosts_cable_has_no_key_until_an_operator_has_looked() {
     let database = Database::sqlite();
     let (mut site, id) = Fabric::cabled(&database).await;
     assert_eq!(site.overview("").await.ports, []);
@@ -92,7 +100,60 @@ async fn a_guid_has_no_key_on_another_hosts_cable_until_it_is_back() {
 
     site.plug_as_built().await;
     site.round().await;
+    assert_eq!(site.keys(1).await, [NO_KEY, RED]);
+    assert!(site.alerts(1).await[0].contains("its adapter may be in that machine"));
+    // The second host's adapter may have been in the first, while that was off.
+    assert_eq!(site.keys(2).await, [NO_KEY, GREEN]);
+    assert!(site.accept(1, "adapters", false).await.unwrap_err().message().contains("--port"));
+    for n in [1, 2] {
+        site.accept(n, "cables", false).await.unwrap();
+    }
+    site.round().await;
     assert_eq!(site.state(&id).await, TenantState::Ready);
+    assert_eq!(site.overview("").await.ports, []);
+}
+
+#[tokio::test]
+async fn swapping_the_cables_of_mixed_up_adapters_gives_no_key_back() {
+    let database = Database::sqlite();
+    let (mut site, _) = Fabric::cabled(&database).await;
+    site.mix_up().await;
+    site.plug_as_built().await;
+    assert_eq!(site.first_keys().await, [NO_KEY; 2]);
+    for n in [1, 2] {
+        site.accept(n, "adapters", false).await.unwrap();
+    }
+    site.round().await;
+    site.round().await;
+    assert_eq!(site.first_keys().await, [GREEN, RED]);
+    assert_eq!(site.overview("").await.ports, []);
+}
+
+#[tokio::test]
+async fn naming_the_ports_corrects_two_wrong_answers() {
+    let database = Database::sqlite();
+    let (mut site, _) = Fabric::cabled(&database).await;
+    site.mix_up().await;
+    for n in [1, 2] {
+        site.accept(n, "cables", false).await.unwrap();
+    }
+    site.round().await;
+    for (port, fault) in [
+        ("0002c90300000201", "SLOT=GUID"),
+        ("0000:01:00.0/1=0x1234", "16 hexadecimal digits"),
+        ("0000:01:00.0/1=0002c90300000201", "add `--take-from host-2`"),
+        ("0000:09:00.0/1=0002c90300000901", "no such slot, only 0000:01:00.0/1, 0000:02:00.0/1"),
+        ("0000:01:00.0/1=0002c90300000102", "has that GUID in 0000:02:00.0/1"),
+    ] {
+        let refusal = site.name_port(1, port, "host-3").await.unwrap_err();
+        assert!(refusal.message().contains(fault), "{refusal:?}");
+    }
+    assert_eq!(site.first_keys().await, [RED, GREEN]);
+    site.name_port(1, " 0000:01:00.0/1 = 0x0002C90300000201", "host-2").await.unwrap();
+    site.name_port(2, "0000:01:00.0/1=0002c90300000101", "").await.unwrap();
+    site.round().await;
+    site.round().await;
+    assert_eq!(site.first_keys().await, [GREEN, RED]);
     assert_eq!(site.overview("").await.ports, []);
 }
 
@@ -136,7 +197,18 @@ async fn a_new_cable_keeps_the_key_and_is_guarded_at_once() {
 
     site.status.cables = vec![CableReading { guid: guid(1, 1), switch_guid: 2, switch_port: 0x201 }];
     site.round().await;
-    assert_eq!(site.first_keys().await, [NO_KEY, GREEN]);
+    assert_eq!(site.first_keys().await, [NO_KEY; 2]);
+}
+
+#[tokio::test]
+async fn the_site_does_not_guess_between_two_guids_that_were_on_a_cable() {
+    let database = Database::sqlite();
+    let (mut site, _) = Fabric::cabled(&database).await;
+    site.mix_up().await;
+    site.plug(guid(2, 1), 0x301);
+    site.plug(guid(3, 1), 0x101);
+    site.round().await;
+    assert!(site.accept(1, "adapters", false).await.unwrap_err().message().contains("--port"));
 }
 
 #[tokio::test]
@@ -161,17 +233,18 @@ async fn one_command_takes_a_replacement_in_under_a_tenant() {
 }
 
 #[tokio::test]
-async fn an_inventory_confirms_only_its_own_hosts_cable() {
+async fn an_inventory_ends_only_its_own_hosts_doubt_and_only_off_the_other_hosts_cable() {
     let database = Database::sqlite();
     let (mut site, _) = Fabric::cabled(&database).await;
+    let ports = vec![reported(guid(3, 1)), reported(guid(3, 2))];
     site.plug(guid(1, 1), 0x301);
     site.plug(guid(3, 1), 0x101);
     site.round().await;
-    assert!(site.allocate(site.request(3, json!(null))).await.is_err());
-    site.inventory(3, vec![reported(guid(3, 1)), reported(guid(3, 2))]).await.unwrap();
-    site.wanted().await;
-    assert_ne!(site.withheld(3).await, "", "the last report is older than the inventory");
+    site.inventory(3, ports.clone()).await.unwrap();
     site.round().await;
+    site.plug_as_built().await;
+    assert!(site.allocate(site.request(3, json!(null))).await.is_err());
+    site.inventory(3, ports).await.unwrap();
     site.round().await;
     assert_eq!(site.withheld(3).await, "");
     assert_eq!(site.keys(1).await, [NO_KEY, RED]);

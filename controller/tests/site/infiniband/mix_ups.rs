@@ -49,7 +49,11 @@ impl Rack {
             }
             Step::Accept(host) => {
                 let moved = if self.knows_adapter_of(host).await { "cables" } else { "adapters" };
-                self.site.accept(host, moved, false).await.unwrap();
+                if let Err(refusal) = self.site.accept(host, moved, false).await {
+                    assert!(refusal.message().contains("--port"), "{refusal:?}");
+                    let port = format!("0000:01:00.0/1={:016x}", self.adapter_in(host));
+                    self.site.name_port(host, &port, if host == 1 { "host-3" } else { "host-1" }).await.unwrap();
+                }
             }
             Step::GuessCables(host) => {
                 self.site.accept(host, "cables", false).await.unwrap();

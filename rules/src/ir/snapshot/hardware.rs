@@ -46,6 +46,8 @@ area! {
             bmc_accounts_unread: bool,
             /// The BMC's accounts have not been compared since the last tenant, or since an operator has accepted them.
             bmc_accounts_due: bool,
+            /// Only one reading has shown the changed accounts. After the host's next start, a second one is due.
+            bmc_accounts_unconfirmed: bool,
             /// The accounts that were new or had more rights at the last comparison, or that they could not be read.
             bmc_account_changes: Vec<String>,
     }

@@ -44,7 +44,9 @@ pub(super) async fn play() -> Result<()> {
             lab.change_to_ufm()?;
         }
         lab.mix_up(index)?;
-        println!("{manager}: an adapter had no key on another tenant's cable, and has it again on its own");
+        println!(
+            "{manager}: an adapter had no key on another tenant's cable, nor on its own before an operator's word"
+        );
         lab.recable(index)?;
         println!("{manager}: an adapter has kept its key on a new cable");
         lab.replace(index, spare)?;
@@ -122,6 +124,12 @@ impl Lab {
         self.unplug(red.guid)?;
         self.plug(red.guid, red.switch_port)?;
         self.plug(green.guid, green.switch_port)?;
+        // The fabric looks the same if the adapters are mixed up, and somebody has swapped their cables.
+        self.site.until_said(&format!("host show {RED}"), "may be in that machine")?;
+        ensure!(!self.has_reds_key(red.guid)?, "the old cable has given the key back");
+        for host in [RED, GREEN] {
+            self.site.dev.must(&format!("host accept-parts {host} --moved cables"))?;
+        }
         self.until_settled()?;
         self.site.until("the adapter to have its key again", |_| self.has_reds_key(red.guid))?;
         ensure!(!self.has_reds_key(green.guid)?, "green has a path to red");

@@ -2,7 +2,7 @@
 
 use proto::hardware::WipeOrder;
 
-use super::{all, outcome, refused, wiped};
+use super::{all, outcome, refused, wiped, wiped_by, with_known_limit};
 use crate::{
     fake::{Host, fails, prints},
     machine::Output,
@@ -34,7 +34,7 @@ fn a_drive_is_erased_by_the_strongest_method_that_it_allows() {
         ("SMART feature set", false, true, true, "ata-secure-erase-enhanced", ""),
         ("SMART feature set", false, false, false, "ata-secure-erase", ""),
         ("SMART feature set", true, true, false, "overwrite", ""),
-        ("SMART feature set", true, true, true, "", "has a host protected area, and no method that erases it"),
+        ("SMART feature set", true, false, true, "", "has a host protected area, and no method erases hidden capacity"),
     ] {
         let host = host();
         let drive = host.clone();
@@ -54,6 +54,40 @@ fn a_drive_is_erased_by_the_strongest_method_that_it_allows() {
         assert_eq!(host.has_old_data("sda"), !error.is_empty());
         let frozen_out: &[&str] = &["ata-secure-erase-enhanced", "ata-secure-erase"];
         assert_eq!(refused(&result), if method == "overwrite" { frozen_out } else { &[] });
+    }
+}
+
+#[test]
+fn a_drive_that_does_not_tell_its_size_is_only_sanitized_unless_its_model_is_known_for_that() {
+    const AREA: &str = "Host Protected Area feature set";
+    const OVERLAY: &str = "Device Configuration Overlay feature set";
+    const WHOLE: &str = " max sectors   = 2049/2049, HPA is disabled";
+    const NO_REGISTERS: &str = " max sectors   = 2049/1, HPA setting seems invalid (buggy kernel device driver?)";
+    for (features, counts, is_known, method) in [
+        (Some(AREA), None, false, ""),
+        (Some("unknown 119[8]"), None, false, ""),
+        (Some(AREA), Some(NO_REGISTERS), false, ""),
+        (Some(OVERLAY), Some(WHOLE), false, ""),
+        (None, None, false, ""),
+        (Some("Host Protected Area feature set\n\t   *\tBLOCK_ERASE_EXT command"), None, false, "ata-sanitize-block"),
+        (Some("SMART feature set"), None, false, "overwrite"),
+        (Some(AREA), Some(NO_REGISTERS), true, "overwrite"),
+        (None, None, true, "overwrite"),
+    ] {
+        let host = host();
+        let drive = host.clone();
+        let order = with_known_limit(&host, is_known, 0);
+        let result = wiped_by(&host, order, move |line| match (line.split(' ').nth(1).unwrap(), features, counts) {
+            ("-I", Some(features), _) => identify(features, false, true, false),
+            ("-N", _, Some(counts)) => prints(counts),
+            ("--binary", ..) => fails(9, "Invalid command operation code"),
+            ("--sanitize-status", ..) => prints("Last Sanitize Operation Completed Without Error"),
+            _ if line.contains("--sanitize-block-erase") => drive.scramble("sda"),
+            _ => fails(5, "Input/output error"),
+        });
+        assert_eq!((result.method.as_str(), host.has_old_data("sda")), (method, method.is_empty()), "{result:?}");
+        assert_eq!(result.error.starts_with("does not tell whether it hides capacity"), method.is_empty());
+        assert!(result.unknown[0].starts_with("whether it hides capacity (hdparm"), "{result:?}");
     }
 }
 

@@ -8,7 +8,7 @@ mod scsi;
 
 use std::{fs::File, os::unix::fs::FileExt, time::Duration};
 
-use proto::hardware::{DiskWipe, WipeOrder};
+use proto::hardware::{DiskWipe, KnownLimit, WipeOrder};
 
 use super::Wipes;
 use crate::{
@@ -21,6 +21,13 @@ fn accepting(methods: &[&str]) -> WipeOrder {
     WipeOrder { accepted_methods: methods.iter().map(|method| (*method).to_owned()).collect(), ..Default::default() }
 }
 
+/// Returns an order that accepts a known limit of the host's first disk.
+fn with_known_limit(host: &Host, unanswered: bool, usable_bytes: u64) -> WipeOrder {
+    let machine = host.machine(|_| fails(1, ""));
+    let model = disks::list(&machine)[0].describe_by_kernel(&machine).model.to_lowercase();
+    WipeOrder { known_limits: vec![KnownLimit { model, unanswered, usable_bytes }], ..Default::default() }
+}
+
 /// Wipes all disks, and checks what holds for each result.
 fn all(machine: &Machine, order: WipeOrder) -> Vec<DiskWipe> {
     let results = Wipes::new(machine, order).go_on(Duration::from_secs(120)).unwrap();
@@ -29,6 +36,10 @@ fn all(machine: &Machine, order: WipeOrder) -> Vec<DiskWipe> {
         if !result.error.is_empty() {
             continue;
         }
+        assert_eq!(
+            result.disk.as_ref().unwrap().size_bytes,
+            disk.volumes(machine).iter().map(|one| one.bytes).sum::<u64>()
+        );
         for volume in disk.volumes(machine) {
             let file = File::open(machine.device(&volume.name)).unwrap();
             let length = volume.bytes.min(1 << 20);

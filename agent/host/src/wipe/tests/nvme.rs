@@ -7,7 +7,7 @@ use proto::hardware::{DiskWipe, WipeOrder};
 use super::{
     Wipes, accepting,
     nvme_drive::{Drive, Namespace, PLAIN},
-    outcome, refused, wiped, wiped_by,
+    outcome, refused, wiped, wiped_by, with_known_limit,
 };
 use crate::{
     disks,
@@ -119,12 +119,9 @@ fn a_drive_that_cannot_allocate_all_its_capacity_gets_nearly_what_it_can() {
     // These are the capacities of an Intel P4510 of 2 TB.
     let tnvmcap = 2_000_398_934_016;
     let p4510 = 2_000_381_018_112;
-    for (allocatable, earlier, least, deletions) in [
-        (p4510, &[p4510][..], p4510, 0),
-        (p4510, &[p4510 / 2; 2], p4510, 2),
-        (p4510, &[], p4510 - (64 << 20), 0),
-        (tnvmcap / 3, &[1 << 30], tnvmcap / 3 - tnvmcap / 100, 1),
-    ] {
+    for (allocatable, earlier, least, deletions) in
+        [(p4510, &[p4510][..], p4510, 0), (p4510, &[p4510 / 2; 2], p4510, 2), (p4510, &[], p4510 - (64 << 20), 0)]
+    {
         let namespaces = (1..).zip(earlier.iter().map(|bytes| Namespace { bytes: *bytes, ..PLAIN })).collect();
         let (host, result) = wipe(Drive { sanicap: 0, tnvmcap, allocatable, namespaces, ..Drive::default() });
         assert_eq!((outcome(&result), host.ran("delete-ns").len()), (USER_DATA, deletions));
@@ -140,7 +137,7 @@ fn a_drive_without_a_capacity_keeps_its_namespaces_and_none_escapes() {
     assert_eq!((outcome(&result), volumes(&host).len(), host.ran("delete-ns").len()), (USER_DATA, 2, 0));
     assert!(!host.has_old_data("nvme0n2"));
     let stubborn = Drive { refuses: vec!["attach-ns"], ..qemu(&[PLAIN, DETACHED]) };
-    let error = "has a namespace that cannot be attached or read, and no method that erases it";
+    let error = "has a namespace that cannot be attached or read, and no method erases hidden capacity";
     assert_eq!(wipe(stubborn.clone()).1.error, error);
     assert_eq!(outcome(&wipe(Drive { sanicap: 1, ..stubborn }).1), CRYPTO);
     assert_eq!(wipe(qemu(&[])).1.error, "has no namespace, and tells no capacity for a new one");
@@ -151,6 +148,28 @@ fn capacity_that_cannot_be_had_back_needs_a_sanitize() {
     let drive = Drive { tnvmcap: 2 * DISK_BYTES, refuses: vec!["delete-ns"], ..Drive::default() };
     assert_eq!(outcome(&wipe(drive.clone()).1), CRYPTO);
     assert!(wipe(Drive { sanicap: 0, ..drive }).1.error.contains("bytes outside its namespaces, and no method"));
+}
+
+#[test]
+fn a_drive_that_allows_only_a_small_namespace_is_sanitized_or_known_for_that() {
+    let small = Drive { tnvmcap: 4 * DISK_BYTES, allocatable: DISK_BYTES, ..Drive::default() };
+    let (_, result) = wipe(small.clone());
+    assert_eq!((outcome(&result), result.disk.as_ref().unwrap().size_bytes), (CRYPTO, DISK_BYTES));
+    for (usable_bytes, is_wiped) in [(0, false), (2 * DISK_BYTES, false), (DISK_BYTES, true)] {
+        let host = Host::new();
+        let programs = Drive { sanicap: 0, ..small.clone() }.plug(&host);
+        let result = wiped_by(&host, with_known_limit(&host, true, usable_bytes), programs);
+        assert_eq!(result.error.contains("bytes outside its namespaces"), !is_wiped, "{result:?}");
+        assert_eq!(result.error.is_empty(), is_wiped);
+    }
+}
+
+#[test]
+fn a_real_drive_that_manages_namespaces_has_to_tell_its_capacity() {
+    let host = Host::new();
+    let programs = qemu(&[PLAIN]).plug(&host);
+    host.write("sys/class/nvme/nvme0/model", "Another");
+    assert!(wiped(&host, programs).error.starts_with("does not tell whether it hides capacity"));
 }
 
 #[test]

@@ -81,6 +81,9 @@ impl Drive {
     /// Puts the drive into a host as `nvme0`, and returns its programs.
     pub(super) fn plug(mut self, host: &Host) -> impl FnMut(&str) -> Output + Send + 'static {
         host.nvme("nvme0", "N1", &[]);
+        if self.tnvmcap == 0 {
+            host.write("sys/class/nvme/nvme0/model", "QEMU NVMe Ctrl");
+        }
         self.show(host);
         let host = host.clone();
         move |line| self.respond(&host, line)
@@ -130,7 +133,7 @@ impl Drive {
         let of_device = words[2].strip_prefix("/dev/nvme0n").and_then(|id| id.parse().ok());
         let id = number("--namespace-id=").or(of_device).unwrap_or(0) as u32;
         let is_blocked = match self.sanitize_log[0].0 {
-            2 => ["sanitize", "format", "delete-ns", "create-ns"].contains(&words[1]),
+            2 => ["sanitize", "format", "delete-ns", "create-ns", "security-recv"].contains(&words[1]),
             3 => ["format", "delete-ns", "create-ns"].contains(&words[1]),
             _ => false,
         };
@@ -142,6 +145,7 @@ impl Drive {
         match words[1] {
             "id-ctrl" => {
                 (data[78], data[256], data[328], data[524], data[531]) = (7, self.oacs, self.sanicap, self.fna, 1);
+                data[256] |= u8::from(self.locking.is_some());
                 data[520] = u8::from(self.reservation.is_some()) << 5;
                 data[280..288].copy_from_slice(&self.tnvmcap.to_le_bytes());
                 data[296..304].copy_from_slice(&self.unallocated().to_le_bytes());
@@ -199,6 +203,10 @@ impl Drive {
                 self.reservation = None
             }
             "resv-register" | "resv-release" => return fails(1, "NVMe status: Reservation Conflict(0x4083)"),
+            "security-recv" if line.contains("--secp=0") => {
+                data = vec![0; 2048];
+                data[7..10].copy_from_slice(&[2, 0, if self.locking.is_some() { 1 } else { 0xef }]);
+            }
             "security-recv" => match self.locking {
                 Some(flags) => data = [&b"NVME Security Receive Command Success\n"[..], &discovery(flags)].concat(),
                 None => return fails(1, "NVMe status: Invalid Command Opcode(0x4001)"),

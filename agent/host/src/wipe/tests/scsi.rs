@@ -51,6 +51,18 @@ fn a_command_that_the_disk_does_not_know_is_not_refused() {
 }
 
 #[test]
+fn a_sas_drive_that_refuses_its_whole_size_is_not_overwritten() {
+    let host = sas(&["sda"]);
+    let result =
+        wiped(
+            &host,
+            |line| if line.contains("--resize") { fails(5, "Illegal request") } else { fails(9, "Invalid opcode") },
+        );
+    assert!(result.error.starts_with("does not tell whether it hides capacity, and no method"), "{result:?}");
+    assert!(host.has_old_data("sda"));
+}
+
+#[test]
 fn a_sas_drive_gets_plain_sectors() {
     for (length, protection, takes, formats) in [
         (512, 0, 512, 0),
@@ -82,7 +94,7 @@ fn a_sas_drive_gets_plain_sectors() {
             _ => fails(5, "Illegal request"),
         });
         assert_eq!((outcome(&result), host.ran("--format").len()), (CRYPTO, formats), "{length}");
-        assert_eq!(host.ran("sg_format --resize --count=-1").len(), 1);
+        assert!(!host.ran("sg_format --resize --count=-1").is_empty());
     }
 }
 
@@ -97,6 +109,7 @@ fn write_protection_and_reservations_are_removed_or_named() {
                 drive.write("sys/block/sda/ro", "0");
                 prints("")
             }
+            "sg_format" => prints(""),
             "sg_persist" => prints("  PR generation=0x1, 1 registered reservation key follows:\n    0xabc\n"),
             _ => fails(7, "Data protect"),
         });

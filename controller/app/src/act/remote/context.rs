@@ -1,5 +1,7 @@
 //! What work at BMCs is given, and what it reports back.
 
+use std::collections::BTreeMap;
+
 use bmc::BmcClient;
 use fleet::HostRecord;
 use proto::MachineId;
@@ -44,4 +46,6 @@ pub struct BmcContext<'a> {
     pub boot_url: Option<&'a str>,
     /// What DPUs get as their platform key, as PEM.
     pub platform_certificate: Option<&'a str>,
+    /// The site has accounts of these names and roles on its hosts' BMCs.
+    pub own_accounts: &'a BTreeMap<String, String>,
 }

@@ -95,7 +95,7 @@ impl Remote {
 
     async fn run_once(
         self,
-        BmcContext { bmc, firmware, passwords, record, boot_url, platform_certificate }: BmcContext<'_>,
+        BmcContext { bmc, firmware, passwords, record, boot_url, platform_certificate, own_accounts }: BmcContext<'_>,
         action: &Action,
         progress: &mut Progress,
     ) -> Result<(), ActionError> {
@@ -109,7 +109,7 @@ impl Remote {
                     let pem = platform_certificate.ok_or(ActionError::NoPlatformCertificate)?;
                     bmc.add_platform_key(target.bmc, pem).await.map(|()| Vec::new())?
                 }
-                Self::CompareAccounts => accounts::compare(bmc, record, &target).await?,
+                Self::CompareAccounts => accounts::compare(bmc, record, &target, own_accounts).await?,
                 Self::InstallBundle => bundle::install(bmc, passwords.store, boot_url, &target).await?,
                 Self::Firmware => firmware::start(firmware, bmc, record, &target).await?,
                 Self::DpuFirmware => firmware::start_on_dpu(firmware, bmc, record, &target).await?,

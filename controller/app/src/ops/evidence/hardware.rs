@@ -2,7 +2,10 @@
 
 use fleet::{
     FindingId, HostRecord,
-    hardware::{DiskStatus, HardwareSummary, KnownDisks, SKU_LABEL, SkuVerdict, StoredHardware},
+    hardware::{
+        DiskStatus, GpuSerials, HardwareSummary, KnownDisks, MissingParts, SKU_LABEL, SkuVerdict, SmallDisk,
+        StoredHardware,
+    },
 };
 use proto::{MachineId, MachineKind, hardware::Disk, machine_discovery::DiscoveryInfo, site};
 use store::Tx;
@@ -10,7 +13,7 @@ use types::Timestamp;
 
 use super::{
     hardware_report::{MAX_COMPONENTS, parse_inventory, parse_system},
-    parts::note_missing,
+    parts::change_missing,
 };
 use crate::{
     facts,
@@ -50,17 +53,25 @@ impl Operations {
         let before = stored_hardware(&mut tx, &record).await?;
         let is_first = before.is_none();
         let mut hardware = before.unwrap_or_default();
+        let small_disks = self.small_disks(&hardware.disks, &inventory.disks);
         let has_appeared = hardware.disks.observe(inventory.disks.iter().filter(|disk| self.is_tracked(disk)));
         check_known_disks(&hardware.disks)?;
+        let missing = MissingParts::FINDING.read_or_default(&record)?;
+        let has_grown = hardware.inventory.as_ref().is_some_and(|last| missing.has_regained_capacity(last, &inventory));
         if is_first {
             // The rules say whether a host is wiped before its first tenant.
             hardware.disks.accept_new();
-        } else if has_appeared {
+        } else if has_appeared || has_grown {
             tx.put_finding(id, &fleet::CLEANING_DUE.finding(&Some(true), now)).await?;
         }
-        if let Some(last) = &hardware.inventory {
-            note_missing(&mut tx, &record, last, &inventory).await?;
-        }
+        change_missing(&mut tx, &record, |missing| {
+            if let Some(last) = &hardware.inventory {
+                *missing = missing.after(last, &inventory);
+            }
+            missing.accept_small_disks(|disk| self.settings.wipe.accepts_size(&disk.model, disk.bytes));
+            missing.add_small_disks(small_disks);
+        })
+        .await?;
         // The former inventory may match a SKU that was defined after it was reported.
         hardware.matched_sku = self.matched_sku(&record, &hardware);
         (hardware.system, hardware.inventory, hardware.reported_at) = (system, Some(inventory), now.to_string());
@@ -92,6 +103,7 @@ impl Operations {
             sku: verdict.as_ref().and_then(SkuVerdict::sku).unwrap_or_default().to_owned(),
             sku_mismatch: verdict.as_ref().and_then(SkuVerdict::fault).unwrap_or_default(),
             serial_mismatch: facts::serial_mismatch(&record.host, &summary).unwrap_or_default(),
+            gpu_serials: GpuSerials::FINDING.read_or_default(record).unwrap_or_default().into_lines(),
             reported_at: stored.reported_at,
             system: Some(stored.system),
             inventory: stored.inventory,
@@ -103,6 +115,17 @@ impl Operations {
     pub(super) fn is_tracked(&self, disk: &Disk) -> bool {
         let model = disk.model.to_uppercase();
         self.queries.switches().without_boss || !(model.starts_with("DELL") && model.contains("BOSS"))
+    }
+
+    /// Returns the reported disks that have lost capacity, except those whose size the site accepts for their model.
+    pub(super) fn small_disks<'a>(
+        &self,
+        known: &KnownDisks,
+        found: impl IntoIterator<Item = &'a Disk>,
+    ) -> Vec<SmallDisk> {
+        let mut disks = known.smaller(found);
+        disks.retain(|disk| !self.settings.wipe.accepts_size(&disk.model, disk.bytes));
+        disks
     }
 
     fn matched_sku(&self, record: &HostRecord, hardware: &StoredHardware) -> Option<String> {

@@ -17,6 +17,8 @@ const MAX_TEXT_BYTES: usize = 256;
 const MAX_ERROR_LENGTH: usize = 1_024;
 /// Refused methods of one disk that are kept.
 const MAX_REFUSED: usize = 16;
+/// So many open questions about one disk are kept.
+const MAX_UNKNOWN: usize = 4;
 /// Limit for each list of components.
 pub(super) const MAX_COMPONENTS: usize = 1_024;
 
@@ -71,6 +73,10 @@ pub(super) fn parse_wipes(reported: &WipeReport) -> Result<Vec<DiskWipe>, OpErro
         for refused in &mut wipe.refused {
             refused.method = cut(&refused.method, MAX_TEXT_BYTES);
             refused.reason = cut(&refused.reason, MAX_TEXT_BYTES);
+        }
+        wipe.unknown.truncate(MAX_UNKNOWN);
+        for what in &mut wipe.unknown {
+            *what = cut(what, MAX_TEXT_BYTES);
         }
         normalise(at, [("method", &mut wipe.method)])
     })?;

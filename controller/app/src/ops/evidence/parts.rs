@@ -5,7 +5,7 @@ use fleet::{
     hardware::{KnownFaults, KnownParts, MissingParts},
     infiniband::HostPorts,
 };
-use proto::{hardware::Inventory, site};
+use proto::site;
 use store::Tx;
 use types::Timestamp;
 
@@ -15,7 +15,7 @@ use crate::{
         caller::{Caller, Permission},
         context::Operations,
         error::OpError,
-        infiniband::{Moved, accept_ports},
+        infiniband::{Word, accept_ports},
         names::stored_host,
     },
 };
@@ -29,11 +29,11 @@ impl Operations {
         request: &site::AcceptPartsRequest,
     ) -> Result<site::AcceptedParts, OpError> {
         caller.require(Permission::Operate)?;
-        let moved = Moved::parse(&request.moved)?;
+        let word = Word::parse(request)?;
         let mut tx = self.begin(caller).await?;
         let host = stored_host(&mut tx, &request.host).await?;
         let record = tx.host_record(&host.id).await?;
-        let mut accepted = accept_ports(&mut tx, &record, moved).await?;
+        let mut accepted = accept_ports(&mut tx, &record, &word).await?;
 
         let record = tx.host_record(&host.id).await?;
         let mut missing = facts::missing_parts(&record);
@@ -52,15 +52,15 @@ impl Operations {
     }
 }
 
-/// Stores what a host lacks once the inventory `next` has replaced `last`.
-pub(super) async fn note_missing(
+/// Changes what a host is known to lack, and stores that if it differs.
+pub(super) async fn change_missing(
     tx: &mut Tx,
     record: &HostRecord,
-    last: &Inventory,
-    next: &Inventory,
+    change: impl FnOnce(&mut MissingParts),
 ) -> Result<(), OpError> {
     let before = MissingParts::FINDING.read_or_default(record)?;
-    let after = before.after(last, next);
+    let mut after = before.clone();
+    change(&mut after);
     if after == before {
         return Ok(());
     }
@@ -76,7 +76,14 @@ pub(super) async fn note_missing(
 async fn forget_missing(tx: &mut Tx, record: &HostRecord) -> Result<(), OpError> {
     let id = &record.host.id;
     let now = Timestamp::now();
-    if MissingParts::FINDING.read(record)?.is_some() {
+    if let Some(missing) = MissingParts::FINDING.read(record)? {
+        let small_disks = missing.value.small_disks();
+        if !small_disks.is_empty()
+            && let Some(mut hardware) = tx.hardware(id).await?
+        {
+            small_disks.iter().for_each(|disk| hardware.disks.accept_size(disk));
+            tx.put_hardware(id, &hardware, now).await?;
+        }
         tx.remove_finding(id, MissingParts::FINDING.id()).await?;
     }
     let mut ports = HostPorts::FINDING.read_or_default(record)?;

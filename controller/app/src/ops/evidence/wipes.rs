@@ -3,7 +3,7 @@
 use fleet::{
     Finding, HostRecord,
     boot::{BootRecord, Verdict},
-    hardware::{Cleaning, WipeMethods, WipeOutcome, WipeRecord, WipeResult, disk_name},
+    hardware::{Cleaning, SmallDisk, WipeMethods, WipeOutcome, WipeRecord, WipeResult, disk_name},
 };
 use proto::{
     hardware::{DiskWipe, TpmClearing, WipeOrder},
@@ -12,7 +12,10 @@ use proto::{
 use store::{StoreError, Tx, WipeFilter};
 use types::Timestamp;
 
-use super::hardware::{check_known_disks, stored_hardware};
+use super::{
+    hardware::{check_known_disks, stored_hardware},
+    parts::change_missing,
+};
 use crate::ops::{
     caller::{Caller, Permission},
     context::Operations,
@@ -58,8 +61,16 @@ impl Operations {
                 vec!["no disk was found, and no inventory says that the host has none".to_owned()]
             }
             Some(report) => {
-                let report: Vec<_> = report.iter().map(|wipe| self.with_method_checked(wipe)).collect();
+                let small_disks = self.small_disks(&hardware.disks, report.iter().flat_map(|wipe| &wipe.disk));
+                let checked = |wipe| with_size_checked(self.with_method_checked(wipe), &small_disks);
+                let report: Vec<_> = report.iter().map(checked).collect();
                 let outcomes = hardware.disks.judge(&report, |disk| self.is_tracked(disk));
+                change_missing(tx, record, |missing| {
+                    let wiped = outcomes.iter().filter(|outcome| outcome.result == WipeResult::Wiped);
+                    wiped.for_each(|outcome| missing.forget_disk(&outcome.disk));
+                    missing.add_small_disks(small_disks);
+                })
+                .await?;
                 hardware.last_wipe = WipeMethods::of(&outcomes);
                 check_known_disks(&hardware.disks)?;
                 tx.put_hardware(&record.host.id, &hardware, now).await?;
@@ -184,9 +195,24 @@ impl Operations {
         let outcome = WipeOutcome { detail: signature(caller), ..WipeOutcome::unwiped(&disk, WipeResult::Removed) };
         tx.put_hardware(&host.id, &hardware, now).await?;
         tx.add_wipe_records(&host, &[outcome], now).await?;
+        let record = tx.host_record(&host.id).await?;
+        change_missing(&mut tx, &record, |missing| missing.forget_disk(&disk)).await?;
         tx.describe(format!("forgot {}", disk_name(&disk)));
         tx.commit().await
     }
+}
+
+/// Fails the wipe of a disk that has lost capacity, unless its method also erases what the host cannot address.
+fn with_size_checked(mut wipe: DiskWipe, small_disks: &[SmallDisk]) -> DiskWipe {
+    let small = small_disks.iter().find(|small| wipe.disk.as_ref().is_some_and(|disk| small.is_as(disk)));
+    let erases_all = wipe.method.contains("-sanitize-") || wipe.method == "ata-secure-erase-enhanced";
+    if let Some(small) = small
+        && wipe.error.is_empty()
+        && !erases_all
+    {
+        wipe.error = format!("`{}` has reached only {}", wipe.method, small.share());
+    }
+    wipe
 }
 
 /// A record without the host's name, and without what operators and the host have written.

@@ -111,6 +111,11 @@ impl Operations {
 
     /// Accepts the accounts that a host's alert names. The alert ends when the rules have had the BMC read again.
     pub async fn accept_bmc_accounts(&self, caller: &Caller, host: &str) -> Result<(), OpError> {
+        self.accept_named_bmc_accounts(caller, host, &[]).await
+    }
+
+    /// Accepts a host's changed accounts, unless `only` has names and lacks one of theirs.
+    pub async fn accept_named_bmc_accounts(&self, caller: &Caller, host: &str, only: &[String]) -> Result<(), OpError> {
         caller.require(Permission::Operate)?;
         let host = self.host_record(host).await?.host.id;
         let mut tx = self.begin(caller).await?;
@@ -120,6 +125,9 @@ impl Operations {
         if changes.is_empty() {
             let why = format!("no new account has been found on the BMC of {}", record.host.name);
             return Err(OpError::FailedPrecondition(why));
+        }
+        if !only.is_empty() && !known.has_only(only) {
+            return Err(OpError::FailedPrecondition(format!("more has changed: {}", changes.join(", "))));
         }
         let now = Timestamp::now();
         tx.put_finding(&host, &KnownAccounts::FINDING.finding(&known.accepted(), now)).await?;

@@ -14,7 +14,7 @@ use crate::ops::{
 };
 
 /// Ports of one host.
-const MAX_PORTS: usize = 64;
+pub(super) const MAX_PORTS: usize = 64;
 /// Characters of a slot, vendor or model that are kept.
 const MAX_TEXT_LENGTH: usize = 128;
 

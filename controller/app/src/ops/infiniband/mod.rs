@@ -9,4 +9,4 @@ mod repair;
 
 pub(super) use interfaces::{has_ports_for, interface_status, link_trouble};
 pub(super) use inventory::{parse_ports, store_ports};
-pub(super) use repair::{Moved, accept_ports};
+pub(super) use repair::{Word, accept_ports};

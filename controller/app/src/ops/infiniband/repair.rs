@@ -1,98 +1,154 @@
-//! Takes in a host's replaced InfiniBand adapters and new cables.
-
-use std::collections::BTreeSet;
+//! Takes in an operator's word on a host's InfiniBand adapters and cables.
 
 use fleet::{Host, HostRecord, infiniband::HostPorts};
+use proto::site::AcceptPartsRequest;
 use store::Tx;
-use types::{
-    Timestamp,
-    infiniband::{Guid, PKey},
-};
+use types::{Timestamp, infiniband::Guid};
 
-use super::inventory::replace_ports;
+use super::inventory::{MAX_PORTS, replace_ports};
 use crate::ops::{
     error::{OpError, invalid},
     names::stored_host,
 };
 
-/// What has moved between a host and another machine, by an operator's word.
+const GUID_DIGITS: usize = 16;
+
+/// What has moved between a host and another machine.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(in crate::ops) enum Moved {
+enum Moved {
     Nothing,
     Cables,
     Adapters,
 }
 
-impl Moved {
-    pub(in crate::ops) fn parse(text: &str) -> Result<Self, OpError> {
-        match text {
-            "" => Ok(Self::Nothing),
-            "cables" => Ok(Self::Cables),
-            "adapters" => Ok(Self::Adapters),
-            _ => Err(invalid("moved", "has to be `cables` or `adapters`")),
+/// What an operator says of a host's adapters.
+pub(in crate::ops) struct Word {
+    moved: Moved,
+    /// The operator has found these GUIDs in these slots.
+    ports: Vec<(String, Guid)>,
+    /// The hosts of these names may lose a port that works.
+    take_from: Vec<String>,
+}
+
+impl Word {
+    pub(in crate::ops) fn parse(request: &AcceptPartsRequest) -> Result<Self, OpError> {
+        let moved = match request.moved.as_str() {
+            "" => Moved::Nothing,
+            "cables" => Moved::Cables,
+            "adapters" => Moved::Adapters,
+            _ => return Err(invalid("moved", "has to be `cables` or `adapters`")),
+        };
+        if request.ports.len() > MAX_PORTS {
+            return Err(invalid("ports", format_args!("has more than {MAX_PORTS} entries")));
         }
+        if moved != Moved::Nothing && !request.ports.is_empty() {
+            return Err(invalid("ports", "cannot be given together with `moved`"));
+        }
+        let mut ports: Vec<(String, Guid)> = Vec::new();
+        for entry in &request.ports {
+            let (slot, guid) = entry.split_once('=').ok_or_else(|| invalid("ports", "each has to be SLOT=GUID"))?;
+            let slot = slot.trim().to_lowercase();
+            if guid.trim().trim_start_matches("0x").chars().filter(char::is_ascii_hexdigit).count() != GUID_DIGITS {
+                return Err(invalid("ports", format_args!("a GUID has {GUID_DIGITS} hexadecimal digits")));
+            }
+            let guid = guid.trim().parse().map_err(|error| invalid("ports", error))?;
+            if ports.iter().any(|(other_slot, other_guid)| *other_slot == slot || *other_guid == guid) {
+                return Err(invalid("ports", "names a slot or a GUID twice"));
+            }
+            ports.push((slot, guid));
+        }
+        Ok(Self { moved, ports, take_from: request.take_from.clone() })
     }
 }
 
-/// Makes what the fabric last showed on a host's cables the norm. Returns a sentence for each port that this changes.
+/// Changes a host's ports by the word, and confirms its new cables. Returns a sentence for each port that changes.
 pub(in crate::ops) async fn accept_ports(
     tx: &mut Tx,
     record: &HostRecord,
-    moved: Moved,
+    word: &Word,
 ) -> Result<Vec<String>, OpError> {
+    let host = &record.host;
     let before = HostPorts::FINDING.read_or_default(record)?;
-    if moved == Moved::Nothing
-        && let Some(mix_up) = before.mix_up()
-    {
-        return Err(ask_what_moved(&record.host, &mix_up));
-    }
     let mut after = before.clone();
     let mut accepted = Vec::new();
-    if moved == Moved::Cables {
-        after.adopt_foreign_cables();
-    } else {
-        for guid in before.strangers() {
-            let keys = claim(tx, &record.host, &before, guid, moved).await?;
-            accepted.extend(after.take_in(guid, keys, Timestamp::now()));
+    if word.moved == Moved::Cables {
+        accepted = after.confirm_adapters();
+    } else if word.ports.is_empty() {
+        for (slot, guid) in trusted_strangers(host, &before, word.moved)? {
+            accepted.extend(put_in_slot(tx, host, &mut after, &slot, guid, word).await?);
         }
+    }
+    for (slot, guid) in &word.ports {
+        accepted.extend(put_in_slot(tx, host, &mut after, slot, *guid, word).await?);
     }
     accepted.extend(after.confirm_new_cables());
     let fault = &before.fabric.fault;
     if !accepted.is_empty() && !fault.is_empty() {
         return Err(OpError::FailedPrecondition(format!("the cables may have changed again unseen, as {fault}")));
     }
-    replace_ports(tx, &record.host.id, &before, &after).await?;
+    replace_ports(tx, &host.id, &before, &after).await?;
     Ok(accepted)
 }
 
-/// Gives the host a GUID that is on the cable of one of its `ports`. Returns the keys that the GUID may still have from
-/// another host.
-async fn claim(
+/// Returns the GUIDs on the host's cables, for a word that names none. Fails if they cannot be taken for its adapters.
+fn trusted_strangers(host: &Host, ports: &HostPorts, moved: Moved) -> Result<Vec<(String, Guid)>, OpError> {
+    let strangers = ports.strangers_by_slot();
+    let mix_up = ports.mix_up();
+    if moved == Moved::Nothing
+        && let Some(mix_up) = &mix_up
+    {
+        return Err(ask_what_moved(host, mix_up));
+    }
+    let has_conflict = mix_up.is_some() || ports.ports.iter().any(|port| port.taken_by.is_some());
+    if moved == Moved::Adapters && has_conflict && strangers.is_empty() {
+        return Err(OpError::FailedPrecondition(format!(
+            "the fabric does not show which other adapter is in {}: name it with `--port SLOT=GUID`",
+            host.name
+        )));
+    }
+    Ok(strangers)
+}
+
+/// Puts a GUID into a slot of the host's `ports`. The host that has had it loses it, if the word allows that.
+async fn put_in_slot(
     tx: &mut Tx,
     host: &Host,
-    ports: &HostPorts,
+    ports: &mut HostPorts,
+    slot: &str,
     guid: Guid,
-    moved: Moved,
-) -> Result<BTreeSet<PKey>, OpError> {
-    let Some(owner) = tx.claim_guid(&host.id, guid).await? else { return Ok(BTreeSet::new()) };
-    if moved != Moved::Adapters {
+    word: &Word,
+) -> Result<Option<String>, OpError> {
+    let now = Timestamp::now();
+    let wrong_slot = |why| {
+        let slot = types::excerpt(slot);
+        OpError::FailedPrecondition(format!("{guid} cannot be in `{}` of {}: {why}", slot.escape_default(), host.name))
+    };
+    let Some(owner) = tx.claim_guid(&host.id, guid).await? else {
+        return ports.put_in_slot(slot, guid, &host.name, None, now).map_err(wrong_slot);
+    };
+    if word.moved == Moved::Nothing && word.ports.is_empty() {
         return Err(ask_what_moved(host, &format!("{guid} of {owner} is on a cable of {}", host.name)));
     }
     let owner = stored_host(tx, &owner).await?;
     let before = HostPorts::FINDING.read_or_default(&tx.host_record(&owner.id).await?)?;
+    if !word.ports.is_empty() && before.has_in_place(guid) && !word.take_from.contains(&owner.name) {
+        return Err(OpError::FailedPrecondition(format!(
+            "{guid} is a working port of {0}, so check its digits. If it is really in {1}, add `--take-from {0}`",
+            owner.name, host.name
+        )));
+    }
     let mut after = before.clone();
-    after.give_up_cable(guid, ports);
-    let keys = after.give_up(guid, &host.name, Timestamp::now());
+    let said = ports.put_in_slot(slot, guid, &host.name, Some(&mut after), now).map_err(wrong_slot)?;
     replace_ports(tx, &owner.id, &before, &after).await?;
     tx.release_guid(&owner.id, guid).await?;
     tx.claim_guid(&host.id, guid).await?;
-    Ok(keys)
+    Ok(said.map(|said| format!("{said}, and no longer one of {}", owner.name)))
 }
 
 fn ask_what_moved(host: &Host, mix_up: &str) -> OpError {
     OpError::FailedPrecondition(format!(
         "{mix_up}. Look which adapter is in {}, because the wrong answer can join two tenants. Give `--moved cables` if \
-         it is the same as before, or else `--moved adapters`",
+         it is the one that the site lists, or else `--moved adapters` or `--port SLOT=GUID`",
         host.name
     ))
 }

@@ -42,6 +42,14 @@ pub(super) async fn accept_bmc_accounts(service: &SiteService, request: Request<
     respond(service.ops.accept_bmc_accounts(&caller, &request.host).await)
 }
 
+pub(super) async fn accept_named_bmc_accounts(
+    service: &SiteService,
+    request: Request<site::AcceptBmcAccountsRequest>,
+) -> SiteResult<()> {
+    let (caller, request) = service.split(request);
+    respond(service.ops.accept_named_bmc_accounts(&caller, &request.host, &request.only).await)
+}
+
 pub(super) async fn retry_bmc_actions(service: &SiteService, request: Request<site::HostRef>) -> SiteResult<()> {
     let (caller, request) = service.split(request);
     respond(service.ops.retry_bmc_actions(&caller, &request.host).await)

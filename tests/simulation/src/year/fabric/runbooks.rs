@@ -1,6 +1,6 @@
 //! What the operator does about the fabric's alerts, as docs/alerts.md says.
 
-use std::time::Duration;
+use std::{collections::BTreeSet, time::Duration};
 
 use anyhow::Result;
 use proto::site::{AcceptPartsRequest, SubnetManagerRef, site_server::Site as _};
@@ -77,19 +77,37 @@ async fn check_cables(site: &mut Site, at: usize) -> Result<()> {
     Ok(())
 }
 
-/// The operator looks which adapters are in the host, and tells the site whether those or the cables have moved.
+/// The operator looks which adapters are in the host, and tells the site.
 async fn accept_parts(site: &mut Site, at: usize) -> Result<()> {
+    // The site takes no word while the fabric is not read, so the runbook mends that first.
+    if !status(site, "").await?.fault.is_empty() {
+        return start_services(site).await;
+    }
     let host = site.hosts[at].name.clone();
-    let has_same_adapters = known_adapters(site, at).await?.len() == SLOTS;
-    let moved = if has_same_adapters { "cables" } else { "adapters" };
-    let what = format!("an operator accepts the {moved} of {host}");
-    let request = AcceptPartsRequest { host, moved: moved.to_owned(), missing: false };
+    let mut request = AcceptPartsRequest { host: host.clone(), ..Default::default() };
+    let mut what = format!("an operator accepts the cables of {host}");
+    if known_adapters(site, at).await?.len() == SLOTS {
+        request.moved = "cables".to_owned();
+    } else {
+        what = format!("an operator names the adapters of {host}");
+        request.ports = found_ports(site, at).await?;
+        request.take_from = site.hosts.iter().map(|other| other.name.clone()).collect();
+    }
     let operators = site.controller.operators.clone();
     site.request(&what, operators.accept_parts(Request::new(request))).await?;
     for guid in known_adapters(site, at).await? {
         site.world.fabric.subnet.note_accepted(guid);
     }
     Ok(())
+}
+
+/// Returns `SLOT=GUID` for each slot of a host that the site lists.
+async fn found_ports(site: &Site, at: usize) -> Result<Vec<String>> {
+    let listed = status(site, &site.hosts[at].name).await?.ports;
+    let slots = BTreeSet::from_iter(listed.iter().map(|port| &port.slot));
+    let is_present = |slot: &String| listed.iter().any(|port| port.slot == *slot && port.state != "missing");
+    let found = slots.into_iter().zip(site.world.fabric.subnet.ports_of(at)).filter(|(slot, _)| is_present(slot));
+    Ok(found.map(|(slot, port)| format!("{slot}={:#018x}", port.guid)).collect())
 }
 
 /// Returns the GUIDs of the adapters in a host that the site counts as that host's.

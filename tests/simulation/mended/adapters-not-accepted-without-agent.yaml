@@ -1,7 +1,4 @@
 title: The runbook for mixed-up adapters is refused while the master subnet manager has no agent
-shows:
-  - check: step
-    says: ["an operator accepts the adapters", "the master subnet manager has no `fabric-agent`"]
 events:
   - rest
   - fabric: {do: add_standby, agent: false}

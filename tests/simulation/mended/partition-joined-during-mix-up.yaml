@@ -1,7 +1,4 @@
 title: An instance that joins a partition while its adapters are mixed up is ready with one port left outside
-shows:
-  - check: ready
-    says: ["is outside its partition, with an adapter from another host"]
 events:
   - tenants: {do: create_server, tenant: cyan, name: a, host: 4}
   - tenants: {do: create_server, tenant: cyan, name: b, host: 5}

@@ -1,0 +1,31 @@
+//! What a drive answers when it is asked whether it hides capacity, or is locked.
+
+use std::fmt;
+
+use anyhow::Result;
+
+use super::job::Stalled;
+
+/// The answer to a question whose good answer is no.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) enum Answer {
+    No,
+    /// The text describes the drive, as in "has a host protected area".
+    Yes(String),
+    /// The drive has the feature, but has not answered, for this reason.
+    Unknown(String),
+}
+
+impl Answer {
+    pub(super) fn unknown(reason: impl fmt::Display) -> Self {
+        Self::Unknown(format!("{reason:#}"))
+    }
+
+    /// Turns a failed probe into [`Self::Unknown`]. A stall stays an error, since the drive is still busy.
+    pub(super) fn of(probed: Result<Self>) -> Result<Self> {
+        match probed {
+            Err(error) if !error.is::<Stalled>() => Ok(Self::unknown(error)),
+            probed => probed,
+        }
+    }
+}

@@ -1,0 +1,46 @@
+//! The serial numbers of a host's GPUs, as its BMC has shown them. A return to the maker needs them. Pure.
+
+use std::collections::BTreeMap;
+
+use bmc::sensors::Reading;
+use serde::{Deserialize, Serialize};
+
+use crate::records::{End, Repair, Stored, Times, TypedFinding};
+
+/// No more GPUs of one host are remembered.
+const MAX_GPUS: usize = 32;
+
+/// The serial numbers, by the BMC's names of the GPUs.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct GpuSerials(BTreeMap<String, String>);
+
+impl GpuSerials {
+    /// The finding that stores them.
+    pub const FINDING: TypedFinding<Self> = TypedFinding::declare(
+        Stored::named("hardware_health.gpu_serials"),
+        Repair::READ_AGAIN,
+        Times::None,
+        End::Machine,
+    );
+
+    /// Returns those that are known after a full pass. A GPU that no longer shows its serial keeps it, because that is the
+    /// one to be returned.
+    #[must_use]
+    pub fn after(&self, reading: &Reading) -> Self {
+        let mut serials = self.0.clone();
+        for (name, serial) in reading.gpu_serials() {
+            // New firmware can rename the GPUs, and a repair can move them.
+            serials.retain(|known_name, known| {
+                known != serial || reading.gpu_serials().any(|(name, _)| name == known_name)
+            });
+            serials.insert(name.to_owned(), serial.to_owned());
+        }
+        Self(serials.into_iter().take(MAX_GPUS).collect())
+    }
+
+    /// Returns a text such as `GPU_0: 1654123456789` for each.
+    #[must_use]
+    pub fn into_lines(self) -> Vec<String> {
+        self.0.into_iter().map(|(name, serial)| format!("{name}: {serial}")).collect()
+    }
+}

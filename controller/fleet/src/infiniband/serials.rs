@@ -1,0 +1,89 @@
+//! Compares the serial numbers that a host's BMC shows of its adapters with those that it has shown before.
+//!
+//! A BMC sees the slots of its own host, so it notices an adapter that has moved together with its cable. It does not
+//! tell which port an adapter has, so its word counts for all ports of the host.
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
+
+use super::{place::Doubt, port::Port, ports::HostPorts};
+
+/// No more adapters of one host are compared.
+const MAX_ADAPTERS: usize = 64;
+
+/// The default has no serial numbers, and lets the next reading set them.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub(super) struct AdapterSerials {
+    /// The BMC has shown these while no port was in doubt.
+    known: Vec<String>,
+    /// Its last reading has others in place of these.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    replaced: Vec<String>,
+}
+
+impl AdapterSerials {
+    pub(super) fn is_empty(&self) -> bool {
+        self.known.is_empty()
+    }
+}
+
+impl HostPorts {
+    /// Takes in a reading of the BMC, which has an entry for each adapter. If it shows all known serial numbers, and one
+    /// for each adapter, it is a witness for the ports in doubt.
+    pub fn take_serials(&mut self, reading: &[Option<String>]) {
+        let mut shown = Vec::from_iter(reading.iter().flatten().take(MAX_ADAPTERS).cloned());
+        shown.sort();
+        let known = &self.serials.known;
+        let mut lost = without(known, &shown);
+        if !lost.is_empty() {
+            // A BMC can leave an adapter out while its host starts, so a loss counts only with a replacement.
+            lost.truncate(without(&shown, known).len());
+            if !lost.is_empty() {
+                self.serials.replaced = lost;
+            }
+            return;
+        }
+        self.serials.replaced.clear();
+        let adapters = self.adapters_where(|_| true).len();
+        if known.len() >= adapters && known.len() == reading.len() {
+            self.ports.iter_mut().for_each(|port| port.place.witness());
+        }
+        if !self.ports.iter().any(|port| port.place.is_in_doubt()) {
+            self.serials.known = shown;
+        }
+    }
+
+    /// Puts all ports in doubt if the BMC has lost more adapters than the fabric accounts for. So an ordinary replacement,
+    /// whose old GUID has left the fabric, cuts no other port off.
+    pub(super) fn doubt_replaced_adapters(&mut self, is_on_fabric: impl Fn(&Port) -> bool) {
+        let Some(replaced) = self.serials.replaced.first() else { return };
+        let linked = self.adapters_where(Port::was_linked);
+        let seemingly_in_place = self.adapters_where(|port| {
+            port.is_own() && is_on_fabric(port) && !matches!(port.place.doubt, Some(Doubt::Cable { .. }))
+        });
+        if linked.difference(&seemingly_in_place).count() >= self.serials.replaced.len() {
+            return;
+        }
+        for port in self.ports.iter_mut().filter(|port| port.is_own()) {
+            port.place.doubt.get_or_insert_with(|| Doubt::Serial { replaced: replaced.clone() });
+        }
+    }
+
+    /// Returns the adapters that have such a port.
+    fn adapters_where(&self, is_counted: impl Fn(&Port) -> bool) -> BTreeSet<&str> {
+        self.ports.iter().filter(|port| !port.is_gone && is_counted(port)).map(Port::adapter).collect()
+    }
+}
+
+/// Returns the entries that are left when each of `others` has cancelled one that is equal.
+fn without(entries: &[String], others: &[String]) -> Vec<String> {
+    let mut left = entries.to_vec();
+    for other in others {
+        if let Some(index) = left.iter().position(|entry| entry == other) {
+            left.remove(index);
+        }
+    }
+    left
+}

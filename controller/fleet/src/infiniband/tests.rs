@@ -1,0 +1,251 @@
+//! A technician swaps the adapters and cables of two hosts in every order, between surveys, inventories and answers.
+
+use proto::fabric::{CableReading, FabricStatus, PortReading};
+use types::{Timestamp, infiniband::Guid};
+
+use super::{Cabling, HostPorts, Port};
+
+const NAMES: [&str; 2] = ["host-1", "host-2"];
+const SLOT: &str = "0000:3b:00.0/1";
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Step {
+    SwapAdapters,
+    SwapCables,
+    /// The agent reads the fabric. Until then, the site does not know of a swap.
+    Survey,
+    /// The second host, which is free, reports its adapter.
+    Inventory,
+    /// The operator looks into this host, and says what has moved.
+    Answer(usize),
+}
+
+const STEPS: [Step; 6] =
+    [Step::SwapAdapters, Step::SwapCables, Step::Survey, Step::Inventory, Step::Answer(0), Step::Answer(1)];
+
+/// What the site knows of two hosts, and what is really in them.
+#[derive(Debug, Clone)]
+struct Rack {
+    hosts: [HostPorts; 2],
+    adapters: [Guid; 2],
+    cables: [u32; 2],
+    /// The BMCs show serial numbers, which are read before each survey.
+    has_serials: bool,
+    /// The operator names the GUID of another adapter, and does not only say that the adapters have moved.
+    reads_labels: bool,
+    /// The adapters and the cables were like this at the last survey.
+    surveyed: ([Guid; 2], [u32; 2]),
+    /// The adapters were like this at an answer since, which has followed a swap that the site had not seen.
+    early_answer: Option<[Guid; 2]>,
+    /// The adapters have moved again between such an answer and the next survey, which no design could notice.
+    has_moved_twice: bool,
+    /// The adapters have moved together with their cables between two surveys, which only a BMC can notice.
+    has_moved_unseen: bool,
+}
+
+fn port(guid: Guid) -> Port {
+    Port::new(guid, SLOT.to_owned(), String::new(), String::new(), Timestamp::default())
+}
+
+impl Rack {
+    fn new(has_serials: bool) -> Self {
+        let adapters = [0xa, 0xb].map(|number| Guid::new(number).unwrap());
+        let mut hosts: [HostPorts; 2] = Default::default();
+        for (host, guid) in hosts.iter_mut().zip(adapters) {
+            host.take_inventory(vec![port(guid)]);
+        }
+        let cables = [1, 2];
+        let mut rack = Self {
+            hosts,
+            adapters,
+            cables,
+            has_serials,
+            reads_labels: false,
+            surveyed: (adapters, cables),
+            early_answer: None,
+            has_moved_twice: false,
+            has_moved_unseen: false,
+        };
+        rack.survey();
+        rack
+    }
+
+    fn after(mut self, steps: &[Step]) -> Self {
+        for step in steps {
+            match *step {
+                Step::SwapAdapters => {
+                    // The hosts start again, and their BMCs have been read since their last start.
+                    self.read_serials();
+                    self.adapters.swap(0, 1);
+                }
+                Step::SwapCables => self.cables.swap(0, 1),
+                Step::Survey => self.survey(),
+                Step::Inventory => self.inventory(),
+                Step::Answer(at) => self.answer(at),
+            }
+        }
+        self
+    }
+
+    fn read_serials(&mut self) {
+        if self.has_serials {
+            for (host, guid) in self.hosts.iter_mut().zip(self.adapters) {
+                host.take_serials(&[Some(format!("MT{}", guid.number()))]);
+            }
+        }
+    }
+
+    fn survey(&mut self) {
+        self.read_serials();
+        self.has_moved_unseen |= self.surveyed.0 != self.adapters && self.surveyed.1 != self.cables;
+        self.has_moved_twice |= self.early_answer.take().is_some_and(|adapters| adapters != self.adapters);
+        self.surveyed = (self.adapters, self.cables);
+        let cable =
+            |(guid, switch_port): (Guid, u32)| CableReading { guid: guid.number(), switch_guid: 1, switch_port };
+        let reading =
+            |port: &Port| PortReading { guid: port.guid.number(), version: port.version, ..Default::default() };
+        let report = FabricStatus {
+            cables: self.adapters.into_iter().zip(self.cables).map(cable).collect(),
+            ports: self.hosts.iter().flat_map(|host| &host.ports).filter(|port| port.is_own()).map(reading).collect(),
+            ..Default::default()
+        };
+        let mut cabling = Cabling::of(&report);
+        NAMES.iter().zip(&self.hosts).for_each(|(name, host)| cabling.learn(name, host));
+        self.hosts.iter_mut().for_each(|host| cabling.locate(host, Timestamp::default()));
+    }
+
+    fn inventory(&mut self) {
+        let mut reported = port(self.adapters[1]);
+        if self.hosts[0].has(reported.guid) {
+            reported.taken_by = Some(NAMES[0].to_owned());
+        }
+        self.hosts[1].take_inventory(vec![reported]);
+    }
+
+    /// Gives the true answer to an alert in the form `--moved`, or names the GUID where the site knows no other.
+    fn answer(&mut self, at: usize) {
+        if !self.has_alert(at) {
+            return;
+        }
+        if self.surveyed != (self.adapters, self.cables) {
+            self.early_answer.get_or_insert(self.adapters);
+        }
+        if self.hosts[at].has(self.adapters[at]) {
+            self.hosts[at].confirm_adapters();
+        } else if self.reads_labels {
+            self.put(at, self.adapters[at]);
+        } else {
+            self.put(at, self.hosts[at].strangers().first().copied().unwrap_or(self.adapters[at]));
+        }
+        self.hosts[at].confirm_new_cables();
+    }
+
+    fn put(&mut self, at: usize, guid: Guid) {
+        let [own, other] = self.hosts.get_disjoint_mut([at, 1 - at]).unwrap();
+        let former_host = if other.has(guid) { Some(other) } else { None };
+        own.put_in_slot(SLOT, guid, NAMES[at], former_host, Timestamp::default()).unwrap();
+    }
+
+    /// Returns true if the site would give this host's key to this GUID.
+    fn has_key_of(&self, at: usize, guid: Guid) -> bool {
+        self.hosts[at].ports.iter().any(|port| port.guid == guid && port.is_own() && !port.place.is_in_doubt())
+    }
+
+    fn has_key_in_wrong_host(&self) -> bool {
+        self.has_key_of(0, self.adapters[1]) || self.has_key_of(1, self.adapters[0])
+    }
+
+    fn has_alert(&self, at: usize) -> bool {
+        let is_odd =
+            |port: &Port| !port.is_own() || !port.place.conflicts().is_empty() || port.place.recabling().is_some();
+        self.hosts[at].ports.iter().any(is_odd)
+    }
+
+    /// Follows the runbook of each alert. Returns true if each host then has the key of its own adapter, and no alert.
+    fn settles(mut self) -> bool {
+        for at in [0, 1, 0, 1] {
+            self.survey();
+            self.answer(at);
+        }
+        self.survey();
+        (0..2).all(|at| self.has_key_of(at, self.adapters[at]) && !self.has_alert(at))
+    }
+}
+
+fn explore(rack: &Rack, steps: &mut Vec<Step>, more: usize) {
+    let surveyed = rack.clone().after(&[Step::Survey]);
+    if surveyed.has_moved_twice || (surveyed.has_moved_unseen && !rack.has_serials) {
+        return;
+    }
+    assert!(!surveyed.has_key_in_wrong_host(), "{steps:?}");
+    assert!(surveyed.has_moved_unseen || surveyed.settles(), "{steps:?}");
+    if more == 0 {
+        return;
+    }
+    for step in STEPS {
+        steps.push(step);
+        explore(&rack.clone().after(&[step]), steps, more - 1);
+        steps.pop();
+    }
+}
+
+#[test]
+fn no_key_is_in_the_wrong_host_unless_adapters_move_unseen_with_their_cables() {
+    explore(&Rack::new(false), &mut Vec::new(), 5);
+    explore(&Rack { reads_labels: true, ..Rack::new(false) }, &mut Vec::new(), 6);
+}
+
+#[test]
+fn no_key_is_in_the_wrong_host_if_the_bmcs_show_serials() {
+    explore(&Rack::new(true), &mut Vec::new(), 5);
+}
+
+#[test]
+fn unchanged_serials_end_a_doubt_only_once_the_cables_are_back() {
+    let swapped = Rack::new(true).after(&[Step::SwapCables, Step::Survey, Step::Survey]);
+    assert!(!swapped.has_key_of(0, swapped.adapters[0]));
+    let back = swapped.after(&[Step::SwapCables, Step::Survey, Step::Survey]);
+    assert!(back.has_key_of(0, back.adapters[0]) && !back.has_alert(0));
+}
+
+#[test]
+fn naming_the_guids_corrects_any_two_answers() {
+    for swap in [Step::SwapAdapters, Step::SwapCables] {
+        for answers in [[false, false], [false, true], [true, false], [true, true]] {
+            for order in [[0, 1], [1, 0]] {
+                let mut rack = Rack::new(false).after(&[swap, Step::Survey]);
+                for (at, says_adapters) in answers.into_iter().enumerate() {
+                    match rack.hosts[at].strangers().first() {
+                        Some(stranger) if says_adapters => rack.put(at, *stranger),
+                        _ => drop(rack.hosts[at].confirm_adapters()),
+                    }
+                    rack.survey();
+                }
+                order.into_iter().for_each(|at| rack.put(at, rack.adapters[at]));
+                assert!(!rack.has_key_in_wrong_host() && rack.settles(), "{swap:?} {answers:?} {order:?}");
+            }
+        }
+    }
+}
+
+#[test]
+fn a_replacement_whose_old_guid_has_left_cuts_no_other_port_off() {
+    for (is_old_guid_on_fabric, is_in_doubt) in [(false, false), (true, true)] {
+        let [replaced, kept] = [0xa, 0xb].map(|number| Guid::new(number).unwrap());
+        let mut host = HostPorts::default();
+        host.take_inventory(vec![port(replaced), Port { slot: "0000:4c:00.0/1".into(), ..port(kept) }]);
+        for serials in [["MT1", "MT2"], ["MT9", "MT2"]] {
+            host.take_serials(&serials.map(|serial| Some(serial.to_owned())));
+        }
+        host.doubt_replaced_adapters(|port| port.guid == kept || is_old_guid_on_fabric);
+        assert_eq!(host.ports[1].place.is_in_doubt(), is_in_doubt);
+    }
+}
+
+#[test]
+fn a_port_that_was_stored_on_a_foreign_cable_is_in_doubt() {
+    let stored = r#"{"cable":{"switch":1,"port":1},"former_cable":{"switch":1,"port":9},
+        "foreign":{"cable":{"switch":1,"port":2},"host":"host-2"}}"#;
+    let place: super::Place = serde_json::from_str(stored).unwrap();
+    assert_eq!(place.conflicts(), ["is on the cable 0x0000000000000001/2 of host-2"]);
+}
