@@ -59,7 +59,10 @@ impl RuleSet {
                 is_open: !has_passed && step.applies.holds(&env) != Ok(false),
                 has_passed,
                 passes_after,
-                terms: step.terms,
+                terms: StepTerms {
+                    applies: step.applies.expr.fingerprint(self.hash()),
+                    passes: step.way_to_pass.fingerprint(self.hash()),
+                },
                 is_time_up: waited.zip(passes_after).is_some_and(|(waited, limit)| waited >= limit),
             }
         });

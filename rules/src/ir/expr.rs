@@ -181,13 +181,15 @@ impl Expr {
     }
 
     /// Returns a number that stands for its meaning, in which functions and the pack's values are filled in. It is stored,
-    /// so it leaves out all that depends on the rest of the pack.
-    pub(crate) fn fingerprint(&self) -> u64 {
+    /// so it leaves out how the pack numbers things. Any other rule can change an alert or a counter, so the `pack_hash`
+    /// is a part of their meaning.
+    pub(crate) fn fingerprint(&self, pack_hash: &str) -> u64 {
         let mut hasher = Sha256::new();
         self.walk(&mut |node| {
             let text = match node {
                 Self::Fact(FactRef { fact, depth }) => format!("{}.{} {depth}", fact.area, fact.name),
-                Self::Report(report, query) => format!("{} {query:?}", report.name),
+                Self::Report(report, query) => format!("{} {query:?} {pack_hash}", report.name),
+                Self::Record(..) => format!("{node:?} {pack_hash}"),
                 Self::Each(quantifier, depth, _) => format!("{quantifier:?} {depth}"),
                 Self::If(_) => "if".to_owned(),
                 Self::Apply(op, _) => format!("{op:?}"),

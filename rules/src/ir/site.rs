@@ -95,7 +95,8 @@ pub(crate) struct SiteStep {
     /// Its time limit in seconds. Only a step that waits has one.
     pub(crate) limit: Option<i64>,
     pub(crate) passes_at_limit: bool,
-    pub(crate) terms: StepTerms,
+    /// This lets a host pass it for good, beside its time limit and an operator.
+    pub(crate) way_to_pass: super::expr::Expr,
     /// The line that declares it.
     pub(crate) place: Place,
     /// This holds for the hosts that the step is for.

@@ -3,7 +3,7 @@
 use std::{collections::BTreeSet, fs, io, path::Path};
 
 /// These calls are left out, for these reasons.
-const LEFT_OUT: [(&str, &[&str]); 9] = [
+const LEFT_OUT: [(&str, &[&str]); 10] = [
     (
         "they only read, although they are not bound to GET",
         &["PlanHosts", "PlanRollout", "PlanRollback", "CheckRequest", "ReplayRules"],
@@ -25,6 +25,7 @@ const LEFT_OUT: [(&str, &[&str]); 9] = [
     ("its servers have one interface, and nobody logs in to them", &["DeleteSegment", "PutSshKey", "DeleteSshKey"]),
     ("they change no machine", &["ShowBmcLogin", "UpdateRetention", "DeleteImage"]),
     ("it stores requests and health reports with other calls", &["RequestHostIf", "PutReport"]),
+    ("its operator looks at each BMC, and accepts them one by one", &["AcceptNamedBmcAccounts"]),
 ];
 
 fn sources(path: &Path) -> io::Result<String> {

@@ -2,10 +2,6 @@
 
 use std::fmt;
 
-use anyhow::Result;
-
-use super::job::Stalled;
-
 /// The answer to a question whose good answer is no.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Answer {
@@ -19,13 +15,5 @@ pub(super) enum Answer {
 impl Answer {
     pub(super) fn unknown(reason: impl fmt::Display) -> Self {
         Self::Unknown(format!("{reason:#}"))
-    }
-
-    /// Turns a failed probe into [`Self::Unknown`]. A stall stays an error, since the drive is still busy.
-    pub(super) fn of(probed: Result<Self>) -> Result<Self> {
-        match probed {
-            Err(error) if !error.is::<Stalled>() => Ok(Self::unknown(error)),
-            probed => probed,
-        }
     }
 }

@@ -5,7 +5,7 @@ use anyhow::{Context, Result, ensure};
 use super::{
     answer::Answer,
     capacity::QUESTION,
-    job::{Background, Job},
+    job::{Background, Job, answer_of},
     method::{Method, Sanitize},
 };
 use crate::machine::shortened;
@@ -80,7 +80,7 @@ impl Features {
 pub(super) fn prepare(job: &Job) -> Result<(Vec<Method>, Answer)> {
     let features = match Features::read(job) {
         Ok(features) => features,
-        Err(error) => return Ok((vec![Method::Overwrite], Answer::of(Err(error))?)),
+        Err(error) => return Ok((vec![Method::Overwrite], answer_of(Err(error))?)),
     };
     if features.sanitize.contains(&true) {
         // A sanitize goes on after a power cut. Its result does not matter, as another erase follows.
@@ -122,7 +122,7 @@ fn erase_as_master(job: &Job, features: &Features) -> Result<()> {
 
 /// Removes a host protected area and an overlay. Returns whether the drive still hides sectors from the kernel.
 fn reveal_sectors(job: &Job, features: &Features) -> Result<Answer> {
-    match Answer::of(remove_limits(job, features))? {
+    match answer_of(remove_limits(job, features))? {
         Answer::Unknown(reason) if !features.has_max_address && !features.has_overlay => {
             // The drive lists no feature that could hide a sector.
             job.note_unknown(QUESTION, &reason);

@@ -29,6 +29,14 @@ impl fmt::Display for Stalled {
 
 impl std::error::Error for Stalled {}
 
+/// Turns a failed probe into [`Answer::Unknown`]. A stall stays an error, since the drive is still busy.
+pub(super) fn answer_of(probed: Result<Answer>) -> Result<Answer> {
+    match probed {
+        Err(error) if !error.is::<Stalled>() => Ok(Answer::unknown(error)),
+        probed => probed,
+    }
+}
+
 /// The state of a drive's background operation, such as a sanitize.
 pub(super) enum Background<T> {
     /// The operation is running. The value is its progress out of [`WHOLE`], if the drive reports any.

@@ -11,7 +11,7 @@ use serde::Deserialize;
 use super::{
     answer::Answer,
     capacity::nearly,
-    job::{Job, Stalled},
+    job::{Job, Stalled, answer_of},
     method::Method,
     nvme_format::{self, identify},
 };
@@ -50,7 +50,7 @@ pub(super) fn restore(job: &Job, identity: Identity) -> Result<Answer> {
     if !identity.manages_namespaces() {
         return Ok(Answer::No);
     }
-    Answer::of(unallocated_capacity(job))
+    answer_of(unallocated_capacity(job))
 }
 
 /// Asks for the capacity outside all namespaces, which can have the data of deleted ones.

@@ -7,7 +7,7 @@ use anyhow::{Result, bail};
 
 use super::{
     answer::Answer,
-    job::{Job, Stalled},
+    job::{Job, Stalled, answer_of},
     nvme_format::identify,
     scsi::INVALID_OPCODE,
 };
@@ -46,7 +46,7 @@ pub(super) fn refuse_unless_off(job: &Job, locking: &Answer) -> Result<()> {
 
 /// Asks whether the drive's locking is turned on. A yes has the advice for the operator.
 pub(super) fn read(job: &Job) -> Result<Answer> {
-    Answer::of(ask(job))
+    answer_of(ask(job))
 }
 
 fn ask(job: &Job) -> Result<Answer> {

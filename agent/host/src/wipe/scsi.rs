@@ -6,7 +6,7 @@ use anyhow::{Context, Result};
 
 use super::{
     answer::Answer,
-    job::{Background, Job, WHOLE},
+    job::{Background, Job, WHOLE, answer_of},
     method::{Method, Sanitize},
 };
 use crate::disks::Interface;
@@ -39,11 +39,11 @@ pub(super) fn prepare(job: &Job) -> Result<(Vec<Method>, Answer)> {
     // Only SAS drives are reset. A RAID controller's volumes keep the size and sectors that the operator has chosen.
     if job.disk.interface == Interface::Sas {
         job.tolerate("clear its reservations", clear_reservations(job))?;
-        hidden = Answer::of(restore_capacity(job))?;
+        hidden = answer_of(restore_capacity(job))?;
         job.tolerate("give it plain sectors", make_plain(job))?;
         if hidden != Answer::No {
             // A drive can refuse this until it is formatted.
-            hidden = Answer::of(restore_capacity(job))?;
+            hidden = answer_of(restore_capacity(job))?;
         }
     }
     job.rescan()?;

@@ -3,10 +3,7 @@
 use proto::hardware::{Disk, DiskWipe};
 use serde::{Deserialize, Serialize};
 
-use super::{
-    overview::disk_size,
-    wipe::{WipeOutcome, WipeResult},
-};
+use super::wipe::{WipeOutcome, WipeResult};
 
 /// What is known of a disk.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -96,6 +93,16 @@ fn take_match(unseen: &mut Vec<KnownDisk>, disk: &Disk) -> Option<KnownDisk> {
         (known.status == DiskStatus::Missing, known.disk.size_bytes.abs_diff(disk.size_bytes))
     })?;
     Some(unseen.remove(index))
+}
+
+/// A size in the unit that disks are sold in.
+#[must_use]
+pub fn disk_size(bytes: u64) -> String {
+    match bytes {
+        0 => String::new(),
+        1..999_500_000 => format!("{} MB", (bytes + 500_000) / 1_000_000),
+        _ => format!("{} GB", bytes.saturating_add(500_000_000) / 1_000_000_000),
+    }
 }
 
 /// A disk in messages.

@@ -18,14 +18,14 @@ mod verdict;
 mod wipe;
 
 pub(crate) use disks::is_smaller;
-pub use disks::{DiskStatus, KnownDisk, KnownDisks, SmallDisk, disk_name};
+pub use disks::{DiskStatus, KnownDisk, KnownDisks, SmallDisk, disk_name, disk_size};
 pub use firmware::{Installed, Standing};
 pub use firmware_trial::{FirmwareStops, FirmwareTarget, Trial, TrialStage};
 pub use gpu_serials::GpuSerials;
 pub use known_parts::KnownParts;
 pub use leak_detectors::KnownDetectors;
 pub use missing_parts::MissingParts;
-pub use overview::{disk_overview, disk_size, overview};
+pub use overview::{disk_overview, overview};
 pub use sensors::{KnownFault, KnownFaults, Pass};
 pub use stored::{StoredHardware, bill_of_materials};
 pub use summary::HardwareSummary;

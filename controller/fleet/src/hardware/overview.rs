@@ -7,16 +7,6 @@ use super::stored::{bill_of_materials, has_only_4k_sectors};
 
 const ONLY_4K: &str = "no disk has 512 bytes, so only images that are made for 4096 can be installed";
 
-/// A size in the unit that disks are sold in.
-#[must_use]
-pub fn disk_size(bytes: u64) -> String {
-    match bytes {
-        0 => String::new(),
-        1..999_500_000 => format!("{} MB", (bytes + 500_000) / 1_000_000),
-        _ => format!("{} GB", bytes.saturating_add(500_000_000) / 1_000_000_000),
-    }
-}
-
 /// Names with their values, without the disks; those without a value are left out.
 #[must_use]
 pub fn overview(hardware: &HostHardware) -> Vec<(&'static str, String)> {

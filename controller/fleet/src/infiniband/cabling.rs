@@ -36,6 +36,8 @@ pub struct Cabling {
     owners: HashMap<Cable, Arc<str>>,
     /// The hosts of these names have these GUIDs.
     hosts: HashMap<Guid, Arc<str>>,
+    /// These GUIDs were last seen on these cables, as strangers to the cables' hosts.
+    strangers: HashMap<Guid, Cable>,
     /// Ports have left these cables in a mix-up.
     left: HashSet<Cable>,
     /// These cables have the GUID that belongs on them, and nobody doubts it.
@@ -61,6 +63,8 @@ impl Cabling {
     pub fn learn(&mut self, name: &str, host: &HostPorts) {
         let name = Arc::from(name);
         self.owners.extend(host.known_cables().map(|cable| (cable, Arc::clone(&name))));
+        let strangers = host.ports.iter().filter_map(|port| port.place.stranger);
+        self.strangers.extend(strangers.map(|stranger| (stranger.guid, stranger.cable)));
         self.left.extend(host.ports.iter().flat_map(|port| &port.place.left_cables));
         for port in host.ports.iter().filter(|port| port.is_own()) {
             self.hosts.insert(port.guid, Arc::clone(&name));
@@ -91,12 +95,15 @@ impl Cabling {
             }
             if port.place.is_in_doubt() {
                 if let (Some(former), Some(present)) = (port.place.stranger, stranger) {
-                    port.place.has_had_many_strangers |= former.guid != present.guid;
+                    port.place.is_stranger_unsure |= former.guid != present.guid;
                 }
                 port.place.stranger = stranger.or(port.place.stranger.map(|former| self.follow(former)));
                 port.want(None, now);
+            } else if port.is_own() && !self.cables.contains_key(&port.guid) {
+                self.watch_replacement(&mut port.place, stranger);
             } else {
                 port.place.stranger = stranger;
+                port.place.is_stranger_unsure = false;
             }
         }
     }
@@ -145,6 +152,16 @@ impl Cabling {
         } else {
             place.new_cable = Some(cable);
         }
+    }
+
+    /// Remembers the GUID that seems to replace a port which has left the fabric. Once that GUID has been on two cables,
+    /// or the cable has had two GUIDs, the fabric no longer tells which adapter is in the slot.
+    fn watch_replacement(&self, place: &mut Place, stranger: Option<Stranger>) {
+        let has_moved =
+            |seen: Stranger| self.strangers.get(&seen.guid).is_some_and(|cable| *cable != self.follow(seen).cable);
+        let is_another = place.stranger.zip(stranger).is_some_and(|(former, present)| former.guid != present.guid);
+        place.is_stranger_unsure |= is_another || place.stranger.into_iter().chain(stranger).any(has_moved);
+        place.stranger = stranger.or(place.stranger);
     }
 
     /// Returns the doubt of a port that is not on the fabric while another host's is on its cable. The two may have changed

@@ -60,12 +60,12 @@ pub struct Place {
     /// The doubt outlasts the link, the GUID's return, and whatever becomes of the other host.
     #[serde(alias = "foreign", skip_serializing_if = "Option::is_none")]
     pub(super) doubt: Option<Doubt>,
-    /// This GUID is on the port's cable. A port in doubt keeps the last one, which may be the adapter in its slot.
+    /// This GUID is on the port's cable. A port that is away or in doubt keeps the last one, which may be the adapter in its slot.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) stranger: Option<Stranger>,
-    /// More than one other GUID has been on its cable since the doubt began.
+    /// The stranger may not be the adapter in its slot, as when its cable has had two other GUIDs.
     #[serde(skip_serializing_if = "Not::not")]
-    pub(super) has_had_many_strangers: bool,
+    pub(super) is_stranger_unsure: bool,
     /// An inventory has just shown the adapter in its host, so the cable of its next reading is the right one, unless
     /// that is another host's.
     #[serde(skip_serializing_if = "Not::not")]
@@ -109,7 +109,7 @@ impl Place {
     pub(super) fn witness(&mut self) {
         if self.foreign_cable().is_none() && self.doubt.take().is_some() {
             self.stranger = None;
-            self.has_had_many_strangers = false;
+            self.is_stranger_unsure = false;
         }
     }
 

@@ -13,8 +13,7 @@ use types::{
 use super::{
     place::{Cable, Stranger},
     port::{Link, Port},
-    ports::HostPorts,
-    serials::AdapterSerials,
+    ports::{AdapterSerials, HostPorts},
 };
 
 /// Why a GUID cannot be put into a slot.
@@ -53,7 +52,7 @@ impl HostPorts {
     pub fn strangers_by_slot(&self) -> Vec<(String, Guid)> {
         let found = self.ports.iter().filter_map(|port| Some((port, port.place.stranger?.guid)));
         let believed = found.filter(|(port, guid)| match port.taken_by {
-            _ if port.place.has_had_many_strangers => false,
+            _ if port.place.is_stranger_unsure => false,
             None => true,
             Some(_) if port.is_given_up => port.guid != *guid,
             Some(_) => port.guid == *guid,

@@ -5,29 +5,10 @@
 
 use std::collections::BTreeSet;
 
-use serde::{Deserialize, Serialize};
-
 use super::{place::Doubt, port::Port, ports::HostPorts};
 
 /// No more adapters of one host are compared.
 const MAX_ADAPTERS: usize = 64;
-
-/// The default has no serial numbers, and lets the next reading set them.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(default)]
-pub(super) struct AdapterSerials {
-    /// The BMC has shown these while no port was in doubt.
-    known: Vec<String>,
-    /// Its last reading has others in place of these.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    replaced: Vec<String>,
-}
-
-impl AdapterSerials {
-    pub(super) fn is_empty(&self) -> bool {
-        self.known.is_empty()
-    }
-}
 
 impl HostPorts {
     /// Takes in a reading of the BMC, which has an entry for each adapter. If it shows all known serial numbers, and one

@@ -2,12 +2,10 @@
 
 use serde_json::json;
 
-use super::{vendor::VendorState, vendor_bmc::VendorBmc};
+use super::{firmware_accounts, vendor_bmc::VendorBmc};
 
 const ACCOUNTS: &str = "/redfish/v1/AccountService/Accounts";
 const INTRUDER: &str = "/redfish/v1/AccountService/Accounts/16";
-/// The recordings of a GB200 and a GH200 have two accounts of their firmware, with random names of 16 characters.
-const OF_FIRMWARE: [&str; 2] = ["/redfish/v1/AccountService/Accounts/14", "/redfish/v1/AccountService/Accounts/15"];
 
 impl VendorBmc {
     /// Adds the administrator `intruder` to the BMC's accounts, or deletes it.
@@ -18,10 +16,10 @@ impl VendorBmc {
     /// Gives the BMC two administrators that it replaces at each boot of its host, or deletes them.
     pub fn set_firmware_accounts(&self, are_present: bool) {
         self.vendor.with(|state| state.has_firmware_accounts = are_present);
-        for path in OF_FIRMWARE {
+        for path in firmware_accounts::PATHS {
             self.set_administrator(path, "", are_present);
         }
-        self.vendor.with(replace_firmware_accounts);
+        self.vendor.with(|state| firmware_accounts::rename(&mut state.resources, state.boots));
     }
 
     fn set_administrator(&self, path: &str, name: &str, is_present: bool) {
@@ -34,17 +32,5 @@ impl VendorBmc {
             members.push(link);
         }
         self.add(ACCOUNTS, &json!({ "Members": members }));
-    }
-}
-
-/// Gives the firmware's accounts the names of the present boot.
-pub(super) fn replace_firmware_accounts(state: &mut VendorState) {
-    if !state.has_firmware_accounts {
-        return;
-    }
-    for (index, path) in OF_FIRMWARE.into_iter().enumerate() {
-        if let Some(account) = state.resources.get_mut(path) {
-            account["UserName"] = format!("hQ7v{index}Zp2{:08x}", state.boots).into();
-        }
     }
 }

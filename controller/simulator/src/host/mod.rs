@@ -6,6 +6,7 @@ mod boot;
 mod config;
 mod console;
 mod described;
+mod firmware_accounts;
 mod hardware;
 mod identity;
 mod moved;

@@ -220,7 +220,9 @@ impl Vendor {
         self.take_firmware(false);
         self.with(|state| {
             state.boots += 1;
-            super::accounts::replace_firmware_accounts(state);
+            if state.has_firmware_accounts {
+                super::firmware_accounts::rename(&mut state.resources, state.boots);
+            }
             state.tags += 1;
             let system = self.profile.system.clone();
             let jobs = std::mem::take(&mut state.scheduled);

@@ -212,6 +212,22 @@ async fn the_site_does_not_guess_between_two_guids_that_were_on_a_cable() {
 }
 
 #[tokio::test]
+async fn a_replacement_that_was_on_two_cables_has_to_be_named() {
+    let database = Database::sqlite();
+    let (mut site, _) = Fabric::cabled(&database).await;
+    site.unplug(guid(1, 1));
+    site.unplug(guid(2, 1));
+    for cable in [0x101, 0x201] {
+        site.plug(guid(9, 1), cable);
+        site.round().await;
+    }
+    for n in [1, 2] {
+        assert!(site.accept(n, "", false).await.unwrap_err().message().contains("--port"));
+    }
+    assert!(site.keys(9).await.is_empty());
+}
+
+#[tokio::test]
 async fn one_command_takes_a_replacement_in_under_a_tenant() {
     let database = Database::sqlite();
     let (mut site, id) = Fabric::cabled(&database).await;

@@ -263,7 +263,14 @@ async fn another_condition_or_order_erases_nothing_when_it_ends_the_step_later()
     };
     let for_a_time = r#".when(|h| h.state.elapsed < timeout("keep"))"#;
     let until_label = |label: &str| format!(r#".passes_when(|h| "{label}=1" in h.host.labels)"#);
+    let by_alert = |label: &str| {
+        own_rules(&format!(
+            r#"alert("Keep", [], "keep").when(|h| !("{label}=1" in h.host.labels));
+            site_step("keep").at("before_wipe").when(|h| h.aggregate_health.has_probe("Keep")).waits("Keeping").sla(days(2));"#
+        ))
+    };
     for (before, after) in [
+        (by_alert("ok"), by_alert("other")),
         (step("days(1)", for_a_time), step("seconds(3)", for_a_time)),
         (step("days(1)", &until_label("ok")), step("days(1)", &until_label("other"))),
         (step("days(1)", ""), step("days(1)", r#".orders("site.archive")"#)),

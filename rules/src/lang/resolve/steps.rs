@@ -14,7 +14,7 @@ use crate::{
         operators::Op,
         pack::{Pack, Retained},
         signature::Impact,
-        site::{ON_REFUSAL, ONCE, SITE_ORDERS, STEP_RECORDS, SiteStep, StepTerms},
+        site::{ON_REFUSAL, ONCE, SITE_ORDERS, STEP_RECORDS, SiteStep},
         snapshot::State,
     },
     lang::declare::{Block, Declarations, Named, PlaceDecl, StepDecl, Use, VerbDecl},
@@ -374,7 +374,7 @@ fn described(step: &Step, decl: &StepDecl) -> SiteStep {
         record: step.record.clone(),
         limit,
         passes_at_limit: decl.passes_at_limit,
-        terms: StepTerms { applies: step.applies.expr.fingerprint(), passes: way_to_pass(step).fingerprint() },
+        way_to_pass: way_to_pass(step),
         summary,
     }
 }

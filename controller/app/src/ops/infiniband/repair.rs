@@ -100,7 +100,8 @@ fn trusted_strangers(host: &Host, ports: &HostPorts, moved: Moved) -> Result<Vec
         return Err(ask_what_moved(host, mix_up));
     }
     let has_conflict = mix_up.is_some() || ports.ports.iter().any(|port| port.taken_by.is_some());
-    if moved == Moved::Adapters && has_conflict && strangers.is_empty() {
+    let has_unsure_stranger = ports.ports.iter().any(|port| !port.place.conflicts().is_empty());
+    if strangers.is_empty() && (has_unsure_stranger || (moved == Moved::Adapters && has_conflict)) {
         return Err(OpError::FailedPrecondition(format!(
             "the fabric does not show which other adapter is in {}: name it with `--port SLOT=GUID`",
             host.name
