@@ -165,6 +165,27 @@ fn needs_supervisor_each_port_gets_its_own_address_and_nobody_else_any() {
 
 #[test]
 #[ignore = "needs root and supervisord"]
+fn needs_supervisor_a_flood_on_one_port_leaves_the_others_their_answers() {
+    let site = Site::up();
+    site.lab.ip("host", "addr add 192.168.98.12/26 dev eth1");
+    let mut flood = site.lab.command("host", "bash");
+    flood.args(["-c", "while true; do head -c 100M /dev/zero | dd bs=300 status=none >/dev/udp/192.168.98.1/67; done"]);
+    // The gateway must not end the flood by saying that its port is closed.
+    site.lab.ip("dpu", "route add blackhole 192.168.98.12/32");
+    let gateway = site.lab.run("dpu", "cat", ["/sys/class/net/vlan16/address"]);
+    site.lab.ip("host", &format!("neigh add 192.168.98.1 lladdr {} dev eth1", gateway.trim()));
+    let mut flood = site.lab.start("host", "flood", flood);
+    block_until("the flood's notice", WITHIN, || {
+        if site.server_log().contains("pf0vf0_if: the host floods") { Ok(()) } else { Err(site.logs()) }
+    });
+    told(&site.client("eth0").ask().unwrap(), &[("ip", "192.168.98.11")]);
+
+    flood.block_stop();
+    block_until("a lease after the flood", WITHIN, || site.client("eth1").ask().ok_or_else(|| site.logs()));
+}
+
+#[test]
+#[ignore = "needs root and supervisord"]
 fn needs_supervisor_dhcpcd_and_dhclient_get_both_addresses_and_renew_them() {
     let mut site = Site::up();
     // The agent has no setting for short leases.

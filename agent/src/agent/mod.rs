@@ -5,6 +5,7 @@ mod converge;
 mod dhcp_watch;
 mod dpu;
 mod drift;
+mod generated_files;
 mod installation;
 mod pacing;
 mod phase;
@@ -21,11 +22,11 @@ use types::{HealthAlert, HealthReport, steady_now, system_now};
 
 use crate::{
     Settings,
-    apply::{Policy, Representors, silence_builtin_server},
+    apply::{Nvue, Policy, Representors, silence_builtin_server},
     config::ProbeFamily,
     controller::{Fetched, Instruction, Report, Retry, Site, StreamEvent},
     desired::Desired,
-    hbn::{HbnContainer, HostPorts, Release, applied_revision, changed_since, last_dhcp_requests},
+    hbn::{HbnContainer, HostPorts, Release, applied_revision, changed_since, edited_files, last_dhcp_requests},
     health::{self, Findings, Probe, Severity},
     metadata::MetadataService,
     program::Program,
@@ -35,6 +36,7 @@ use crate::{
 use dhcp_watch::DhcpWatch;
 use dpu::{Contact, Dpu};
 use drift::DriftWatch;
+use generated_files::GeneratedFiles;
 pub use installation::{Inspected, inspect_installation};
 use pacing::Pacing;
 use phase::Phase;
@@ -56,6 +58,7 @@ pub struct Agent {
     metadata: MetadataService,
     applied: AppliedDir,
     drift: DriftWatch,
+    generated_files: GeneratedFiles,
     /// Spaces out the attempts to apply one target.
     retry: Retry<(Digest, Option<Digest>)>,
     /// Spaces out the attempts to bring the last good configuration back.
@@ -134,6 +137,7 @@ impl Agent {
             metadata: MetadataService::new(&settings),
             applied,
             drift: DriftWatch::new(period.drift_check, steady_now()),
+            generated_files: GeneratedFiles::default(),
             retry: Retry::new(period.pass, period.longest_backoff),
             fallbacks: Retry::new(period.pass, period.longest_backoff),
             dhcp: DhcpWatch::new(&settings),
@@ -221,7 +225,11 @@ impl Agent {
             self.install_policy().await;
         }
         self.look_for_drift().await;
+        self.look_for_edits();
         self.converge(is_controller_reachable).await;
+        if self.dpu.is_verified() {
+            self.generated_files.applied(|| edited_files(&self.settings.hbn));
+        }
         if self.desired.cuts_off_host() || !self.policy.is_for(&self.host_interfaces()) {
             self.install_policy().await;
         }
@@ -292,6 +300,7 @@ impl Agent {
         self.retry.reset();
         self.fallbacks.reset();
         self.dhcp.retry_now();
+        self.generated_files = GeneratedFiles::default();
         FailedTrials::forget(&self.applied);
         self.site.retry_now();
     }
@@ -383,6 +392,14 @@ impl Agent {
         self.dpu.drifted();
     }
 
+    /// Makes this pass apply the configuration again if somebody has edited a file that NVUE generates.
+    fn look_for_edits(&mut self) {
+        if self.dpu.marker().is_some() && self.generated_files.found(edited_files(&self.settings.hbn)) {
+            Nvue::new(&self.settings.hbn, &self.applied).doubt_applied();
+            self.dpu.drifted();
+        }
+    }
+
     async fn check(&mut self) -> Findings {
         let containers = self.container.look_up(&mut self.settings).await;
         let mut findings = health::check(&self.settings, self.dpu.expected(), containers.as_ref()).await;
@@ -425,6 +442,7 @@ impl Agent {
             let message = format!("Somebody else changed NVUE's configuration at {places}{end}");
             findings.alert(Probe::ConfigDrift, None, Severity::Notice, message);
         }
+        self.generated_files.report(&mut findings);
         if let Some(error) = self.error() {
             findings.alert(Probe::NetworkConfig, None, Severity::Critical, error);
         }

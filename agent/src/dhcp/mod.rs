@@ -10,6 +10,7 @@
 //! ```text
 //! server   reads the file, and answers until its program is replaced
 //! socket   receives and sends packets
+//! shares   keeps one port from taking all of the server's time
 //! packet   takes IP and UDP off a request, and puts them around the answer
 //! ipv4     answers DHCPv4
 //! ipv6     answers DHCPv6
@@ -19,6 +20,7 @@ mod ipv4;
 mod ipv6;
 mod packet;
 mod server;
+mod shares;
 mod socket;
 #[cfg(test)]
 mod tests;

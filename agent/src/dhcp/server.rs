@@ -12,6 +12,7 @@ use nix::unistd::{Gid, Uid, chroot, setgid, setgroups, setuid};
 
 use super::{
     packet::reply,
+    shares::{Share, Shares},
     socket::{Memberships, PacketSocket, Sender},
 };
 use crate::{
@@ -63,16 +64,10 @@ pub fn serve_dhcp(file: &Path) -> Result<(), DhcpServerFault> {
     server.follow_file()?;
     std::thread::spawn(move || greet(&listener));
     tracing::info!("the DHCP server of dpu-agent {} runs", env!("CARGO_PKG_VERSION"));
-    let mut buffer = [0; LONGEST_REQUEST];
     while server.program.as_ref().is_none_or(WatchedFile::is_unchanged) {
         server.follow_file()?;
         server.memberships.follow(server.answers.iter().flat_map(|answers| answers.ipv6.keys()));
-        let began = Instant::now();
-        while began.elapsed() < TICK {
-            if let Some((request, sender)) = server.socket.receive(&mut buffer).map_err(DhcpServerFault::Socket)? {
-                server.answer(request, &sender)?;
-            }
-        }
+        server.serve_one_tick()?;
     }
     tracing::info!("the server ends, because its program has been replaced");
     Ok(())
@@ -150,6 +145,38 @@ impl Server {
         };
         self.file.stamp = stamp;
         Ok(())
+    }
+
+    /// All ports share the socket's queue, so the kernel has to drop a flood before it gets there.
+    fn serve_one_tick(&mut self) -> Result<(), DhcpServerFault> {
+        let mut buffer = [0; LONGEST_REQUEST];
+        let mut shares = Shares::default();
+        let began = Instant::now();
+        while began.elapsed() < TICK {
+            let Some((request, sender)) = self.socket.receive(&mut buffer).map_err(DhcpServerFault::Socket)? else {
+                continue;
+            };
+            match shares.take(sender.interface_index()) {
+                Share::Left => self.answer(request, &sender)?,
+                Share::JustUsedUp => {
+                    self.socket.ignore(&shares.flooded()).map_err(DhcpServerFault::Socket)?;
+                    self.tell_of_flood(&sender);
+                }
+                Share::UsedUp => {}
+            }
+        }
+        if shares.flooded().is_empty() {
+            return Ok(());
+        }
+        self.socket.ignore(&[]).map_err(DhcpServerFault::Socket)
+    }
+
+    fn tell_of_flood(&mut self, sender: &Sender) {
+        if let Some(port) = sender.interface()
+            && self.log.admits(Instant::now())
+        {
+            tracing::warn!("{port}: the host floods the server, so this second's further requests are dropped");
+        }
     }
 
     /// The agent acknowledges a configuration as soon as it has written the file, so each request looks at that first.

@@ -22,6 +22,10 @@ pub(super) struct PacketSocket(Socket);
 pub(super) struct Sender(LinkAddr);
 
 impl Sender {
+    pub(super) fn interface_index(&self) -> usize {
+        self.0.ifindex()
+    }
+
     /// Returns `None` if the interface is gone.
     pub(super) fn interface(&self) -> Option<String> {
         if_indextoname(u32::try_from(self.0.ifindex()).ok()?).ok()?.into_string().ok()
@@ -32,9 +36,14 @@ impl PacketSocket {
     /// Opens the socket, which takes root's rights. It waits for a packet for at most `patience`.
     pub(super) fn open(patience: Duration) -> io::Result<Self> {
         let socket = Socket::new(Domain::PACKET, Type::DGRAM, Some(Protocol::from(i32::from(ALL_PROTOCOLS.to_be()))))?;
-        socket.attach_filter(&filter())?;
+        socket.attach_filter(&filter(&[]))?;
         socket.set_read_timeout(Some(patience))?;
         Ok(Self(socket))
+    }
+
+    /// Has the kernel drop what comes in on the interfaces with these indexes, and on no others.
+    pub(super) fn ignore(&self, interfaces: &[usize]) -> io::Result<()> {
+        self.0.attach_filter(&filter(interfaces))
     }
 
     /// Returns the next packet, or `None` if none has come in time. A packet that is longer than the buffer is cut.
@@ -57,8 +66,9 @@ impl PacketSocket {
     }
 }
 
-/// Returns the program with which the kernel drops all but incoming UDP for the two server ports.
-fn filter() -> [SockFilter; 16] {
+/// Returns the program with which the kernel drops all but incoming UDP for the two server ports, and all that comes
+/// from the `ignored` interfaces.
+fn filter(ignored: &[usize]) -> Vec<SockFilter> {
     // These are classic BPF's operations, and the places at which it finds facts about a packet.
     const LOAD_WORD: u16 = 0x20;
     const LOAD_HALF: u16 = 0x28;
@@ -69,12 +79,17 @@ fn filter() -> [SockFilter; 16] {
     const RETURN: u16 = 0x06;
     const ETHER_TYPE: u32 = 0xffff_f000;
     const DIRECTION: u32 = 0xffff_f004;
+    const INTERFACE: u32 = 0xffff_f008;
     const UDP: u32 = 17;
 
     let step = |operation, value| SockFilter::new(operation, 0, 0, value);
     // It skips `then` steps if the loaded value is this one, and `otherwise` steps if it is not.
     let if_equal = |value, then, otherwise| SockFilter::new(JUMP_IF_EQUAL, then, otherwise, value);
-    [
+    let mut program = vec![step(LOAD_WORD, INTERFACE)];
+    for index in ignored.iter().filter_map(|index| u32::try_from(*index).ok()) {
+        program.extend([if_equal(index, 0, 1), step(RETURN, 0)]);
+    }
+    program.extend([
         step(LOAD_WORD, DIRECTION),
         if_equal(libc::PACKET_OUTGOING.into(), 13, 0),
         step(LOAD_WORD, ETHER_TYPE),
@@ -91,7 +106,8 @@ fn filter() -> [SockFilter; 16] {
         if_equal(IPV6_SERVER_PORT.into(), 0, 1),
         step(RETURN, u32::MAX),
         step(RETURN, 0),
-    ]
+    ]);
+    program
 }
 
 /// Keeps ports in the group of DHCPv6 servers. Otherwise a routed port's hardware may drop the requests.

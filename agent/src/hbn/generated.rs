@@ -12,8 +12,20 @@ const FILES: [(&str, &str); 3] =
 
 /// Returns the files that the card has, each with its name in a copy and its path as the agent sees it.
 pub(crate) fn generated_files(hbn: &HbnSection) -> Vec<(&'static str, PathBuf)> {
-    let all = FILES.map(|(name, path)| (name, under(&hbn.root_dir, Path::new(path))));
-    all.into_iter().filter(|(_, path)| path.exists()).collect()
+    paths(hbn).into_iter().filter(|(_, path)| path.exists()).collect()
+}
+
+fn paths(hbn: &HbnSection) -> [(&'static str, PathBuf); 3] {
+    FILES.map(|(name, path)| (name, under(&hbn.root_dir, Path::new(path))))
+}
+
+/// Names the files that are not as NVUE has written them, if there are any. One of the others has to show that this NVUE
+/// writes its checksum.
+pub(crate) fn edited_files(hbn: &HbnSection) -> Option<String> {
+    let is_intact = |path: &Path| types::read_file(path, crate::MAX_FILE_BYTES).is_ok_and(|bytes| is_from_nvue(&bytes));
+    let edited = paths(hbn).into_iter().filter(|(_, path)| !is_intact(path));
+    let names = Vec::from_iter(edited.map(|(_, path)| path.display().to_string()));
+    if names.is_empty() || names.len() == FILES.len() { None } else { Some(names.join(", ")) }
 }
 
 /// Names the files that have settings of which NVUE does not know, if there are any. One that cannot be read counts too.

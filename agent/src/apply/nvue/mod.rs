@@ -58,10 +58,15 @@ impl<'a> Nvue<'a> {
         NvCommand::new(self.hbn).is_in_use().await
     }
 
-    /// NVUE calls `text` applied, but an apply broke off since. It does nothing for an equal revision, so it gets one
-    /// that differs in a description first.
+    /// Makes the next [`Self::replace`] apply its text even if NVUE calls that applied.
+    pub(crate) fn doubt_applied(&self) {
+        self.journal.broke_off();
+    }
+
+    /// NVUE calls `text` applied, but an apply broke off or its files were edited since. It does nothing for an equal
+    /// revision, so it gets one that differs in a description first.
     async fn repair(&self, text: &str, at_once: bool) -> Result<NvueDone, NvueFault> {
-        tracing::warn!("an apply may have broken off, so NVUE is made to apply its configuration again");
+        tracing::warn!("what NVUE has applied may not run, so it is made to apply its configuration again");
         let options = ReplaceOptions { at_once, ..ReplaceOptions::default() };
         let failed = |answer| NvueFault::Unclear { step: APPLY, answer };
         for text in [&text::with_description(text)?, text] {
