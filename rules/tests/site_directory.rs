@@ -131,6 +131,11 @@ fn a_line_that_can_never_act_or_end_is_reported() {
             r#"site_step("a").at("before_offer").when(|h| h.host.rack == "r1" && h.host.rack == "r2").asks_for("validation");"#,
             "step `a` can never act",
         ),
+        (
+            r#"action("site.page"); site_step("off").at("while_idle").when(|h| has_leak(h)).asks_for("power_off");
+            site_step("a").at("while_idle").when(|h| has_leak(h)).orders("site.page").waits("Paging").sla(hours(1));"#,
+            "step `a` is only for hosts that `off` turns off first",
+        ),
         (r#"withhold("a", |h| "spare" in h.host.labels);"#, "no host has the label `spare`"),
         (r#"withhold("a", |h| h.hardware.gpus > 8 && h.hardware.gpus < 4);"#, "can never apply"),
     ] {
@@ -256,6 +261,20 @@ fn a_failure_after_a_retry_is_counted_again_while_the_retries_stay_limited() {
   - name: retry
     at: on_failure
     expect: { go: Validation/RebootHost, counters: { failures: 1, step.b: 1 } }",
+    );
+}
+
+#[test]
+fn a_failure_is_counted_while_an_earlier_step_waits() {
+    let rules = site(
+        r#"counter("failures").kept_for_good(); action("site.ticket");
+        site_step("a").at("on_failure").orders("site.ticket").waits("Opening a ticket").sla(hours(1));
+        site_step("b").at("on_failure").count("failures");"#,
+    );
+    assert_cases(
+        &rules,
+        "cases:
+  - { name: counted, at: on_failure, expect: { step: a, counters: { failures: 1, step.a: 2, step.b: 3 } } }",
     );
 }
 

@@ -4,8 +4,8 @@ use crate::{
     eval::RuleSet,
     ir::{
         pack::{Arm, StateKind},
-        site::{Phase, SiteStep, StepTerms},
-        snapshot::Snapshot,
+        site::{Phase, Role, SiteStep, StepTerms},
+        snapshot::{ActionRecord, ActionStatus, Snapshot},
         trace::{ArmResult, Decided},
     },
 };
@@ -69,6 +69,15 @@ impl RuleSet {
         statuses.collect()
     }
 
+    /// Lets the period of each step with `.every` begin now, so that the host's next decision is about something else.
+    pub fn start_periods(&self, host: &mut Snapshot) {
+        let starting =
+            self.arms.iter().filter(|arm| arm.step.as_ref().is_some_and(|step| step.role == Role::StartsClock));
+        for run in starting.flat_map(|arm| &arm.actions) {
+            host.state.actions.entry(run.name.to_string()).or_insert_with(|| done_at(host.now));
+        }
+    }
+
     /// True if a step that runs beside the host's own decision decides on these facts.
     #[must_use]
     pub fn is_decided_aside(&self, host: &Snapshot) -> bool {
@@ -109,6 +118,11 @@ impl RuleSet {
         let over = self.site.steps.iter().filter(|step| !step.is_aside && !step.is_running(host));
         over.filter_map(|step| last_noted(step, host)).max().unwrap_or(0)
     }
+}
+
+/// Returns the journal's line of an action that has succeeded at once.
+pub(crate) fn done_at(at: u64) -> ActionRecord {
+    ActionRecord { status: ActionStatus::Done, tries: 1, at, error: String::new() }
 }
 
 /// Returns when a step began, passed or ended last, in seconds since the host entered its state.

@@ -105,6 +105,8 @@ pub(crate) struct SiteStep {
     pub(crate) order: Option<Arc<str>>,
     /// It runs beside the host's own decision, and holds nothing up.
     pub(crate) is_aside: bool,
+    /// It asks for a power-off as soon as it applies, which comes before the other steps of its place.
+    pub(crate) turns_off: bool,
     /// None of its conditions reads a value that the site's settings can change.
     pub(crate) is_lintable: bool,
     /// Its declaration in words, for comparing packs.

@@ -32,7 +32,7 @@ impl RuleSet {
     pub fn idle_lines(&self) -> Vec<Diagnostic> {
         let mut open = self.expectations();
         if open.is_empty() {
-            return Vec::new();
+            return self.orders_after_power_off();
         }
         let unmet = Logic::ask(MAX_STEPS, |logic| {
             let sources = sources(&[self]);
@@ -56,6 +56,24 @@ impl RuleSet {
         // A step that never begins does not end either.
         found.dedup_by(|later, first| later.place == first.place);
         found.extend(self.impossible_labels());
+        found.extend(self.orders_after_power_off());
+        found
+    }
+
+    /// Reports each step with a work order that has all the conditions of a power-off at its place.
+    fn orders_after_power_off(&self) -> Vec<Diagnostic> {
+        let mut found = Vec::new();
+        for step in self.site.steps.iter().filter(|step| step.order.is_some()) {
+            let own = conjuncts(&step.applies.expr);
+            let mut turning_off = self.site.steps.iter().filter(|other| other.turns_off && other.at == step.at);
+            let comes_first = |other: &&SiteStep| conjuncts(&other.applies.expr).iter().all(|part| own.contains(part));
+            found.extend(turning_off.find(comes_first).map(|other| Diagnostic {
+                place: step.place.clone(),
+                check: "idle-line",
+                message: format!("step `{}` is only for hosts that `{}` turns off first", step.name, other.name),
+                hint: "no step runs while its host is off, so page from Prometheus, whose shipped alerts include HostsLeak".to_owned(),
+            }));
+        }
         found
     }
 
@@ -110,6 +128,15 @@ impl RuleSet {
                 arm.step.as_ref().is_some_and(|tag| tag.name == step.name && roles.contains(&tag.role))
             });
         own.map(|(number, _)| number).collect()
+    }
+}
+
+/// Returns the conditions that all have to hold for an expression.
+fn conjuncts(expr: &Expr) -> Vec<&Expr> {
+    match expr {
+        Expr::Apply(Op::And, _) => expr.children().iter().flat_map(conjuncts).collect(),
+        Expr::Bool(true) => Vec::new(),
+        _ => vec![expr],
     }
 }
 

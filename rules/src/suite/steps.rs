@@ -9,13 +9,13 @@ use super::{
     coverage::mark,
 };
 use crate::{
-    eval::{RuleSet, decide::outcome::counted},
+    eval::{RuleSet, decide::outcome::counted, steps::done_at},
     ir::{
         decision::{Argument, Decision},
         pack::Arm,
         purpose::Purpose,
         site::{Role, SITE_ORDERS},
-        snapshot::{ActionRecord, ActionStatus, FactType, Site, Snapshot, State},
+        snapshot::{FactType, Site, Snapshot, State},
     },
 };
 
@@ -63,15 +63,6 @@ impl RuleSet {
     fn is_of_free_host(&self, example: &BTreeMap<String, Argument>) -> bool {
         let state = example.get(State::path.name());
         matches!(state, Some(Argument::Text(state)) if self.purposes.includes(Purpose::Free, state))
-    }
-
-    /// Lets the period of each step with `.every` begin now, so that it decides no case which is about something else.
-    pub(super) fn start_periods(&self, host: &mut Snapshot) {
-        let starting =
-            self.arms.iter().filter(|arm| arm.step.as_ref().is_some_and(|step| step.role == Role::StartsClock));
-        for run in starting.flat_map(|arm| &arm.actions) {
-            host.state.actions.entry(run.name.to_string()).or_insert_with(|| done_at(host.now));
-        }
     }
 
     /// Takes the host through the arms that only note a step's progress, and through the orders that the case has answered.
@@ -132,10 +123,6 @@ impl RuleSet {
         }
         Ok(())
     }
-}
-
-fn done_at(at: u64) -> ActionRecord {
-    ActionRecord { status: ActionStatus::Done, tries: 1, at, error: String::new() }
 }
 
 fn is_passed_through(arm: &Arm, case: &Case) -> bool {

@@ -11,8 +11,9 @@
 //! 1. Before each decision, the reconciler stores which steps keep the disks, and on which terms they began to.
 //! 2. A step leaves that record when it passes or ends on those terms.
 //! 3. A step is *lost* if the rules lack it or give it another way to pass, and once a changed condition or a shortened
-//!    limit would end it. The host then stays where it is, so the step goes on if the rules bring it back.
-//! 4. `sitectl host pass-step` takes a step out of the record.
+//!    limit would end it. The host then stays where it is.
+//! 4. That loss is stored, because the other rules may have changed what the step reads, such as a counter. It ends only
+//!    when the step holds the host again, or with `sitectl host pass-step`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -32,6 +33,9 @@ pub(crate) struct KeptDisks {
     terms: BTreeMap<String, StepTerms>,
     /// For those that have always passed at a limit, the longest one in seconds.
     limits: BTreeMap<String, i64>,
+    /// These were lost, and have not held the host since.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    lost: BTreeSet<String>,
 }
 
 impl KeptDisks {
@@ -63,8 +67,9 @@ impl KeptDisks {
         }
         let known = Self::known(record, rules, snapshot);
         let statuses = before_wipe(rules, snapshot);
-        if !known.lost(&statuses).is_empty() {
-            return known;
+        let lost = BTreeSet::from_iter(known.lost(&statuses));
+        if !lost.is_empty() {
+            return Self { lost, ..known };
         }
         let deciding = rules.deciding_step(snapshot);
         let is_at_place = statuses.iter().any(|step| Some(step.name) == deciding);
@@ -73,7 +78,15 @@ impl KeptDisks {
         let first_terms = |step: &StepStatus<'_>| known.terms.get(step.name).copied().unwrap_or(step.terms);
         let terms = keeping.clone().map(|step| (step.name.to_owned(), first_terms(step))).collect();
         let limits = keeping.filter_map(|step| Some((step.name.to_owned(), known.promised_limit(step)?))).collect();
-        Self { steps, terms, limits }
+        Self { steps, terms, limits, lost }
+    }
+
+    /// Takes a step out of the record, on an operator's word.
+    pub(crate) fn release(&mut self, step: &str) {
+        self.steps.remove(step);
+        self.terms.remove(step);
+        self.limits.remove(step);
+        self.lost.remove(step);
     }
 
     /// Returns the steps that have kept the host's disks, and that do so no more under these rules.
@@ -115,6 +128,9 @@ impl KeptDisks {
 
     /// True if a step keeps the disks, or has ended as it promised.
     fn is_intact(&self, step: &StepStatus<'_>) -> bool {
+        if self.lost.contains(step.name) && !step.is_open {
+            return false;
+        }
         if step.is_time_up && self.promised_limit(step) != step.passes_after {
             return false;
         }

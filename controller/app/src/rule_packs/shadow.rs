@@ -124,6 +124,10 @@ impl Shadow {
             self.stranded.push(stranded);
             return;
         }
+        // A step that only begins its first period changes nothing for the host yet.
+        for rules in [now, then].into_iter().filter(|rules| rules.has_site_steps()) {
+            rules.start_periods(&mut snapshot);
+        }
         let mut changes = Vec::new();
         // The alert about a silence hides all later arms, and after a start it can be due on every host.
         if self.look(host, &snapshot, now, then, &mut changes) {

@@ -287,6 +287,15 @@ async fn idle_hosts_take_turns_for_their_monthly_validation_whichever_facts_the_
 }
 
 #[tokio::test]
+async fn a_new_periodic_step_needs_no_force() {
+    let site = site_with(example("ticket")).await;
+    assert_waits(&site, "Nothing is requested").await;
+    let verdict =
+        site.packs.apply(Proposal { files: example("monthly_validation"), ..Proposal::default() }).await.unwrap();
+    assert!(verdict.applied, "{verdict:?}");
+}
+
+#[tokio::test]
 async fn a_period_begins_with_the_last_run_and_outlasts_other_work() {
     let site = site_with(example("monthly_validation")).await;
     settle_with(&site, 1, validating()).await;

@@ -291,6 +291,21 @@ async fn another_condition_or_order_erases_nothing_when_it_ends_the_step_later()
 }
 
 #[tokio::test]
+async fn undoing_an_edit_erases_nothing_although_that_has_changed_a_counter() {
+    let keeping = r#"counter("seen").kept_for_good();
+        site_step("keep").at("before_wipe").when(|h| h.counter("seen") == 0).waits("Keeping").sla(days(2));"#;
+    let counting = keeping.replace("site_step", r#"site_step("count").at("before_wipe").count("seen"); site_step"#);
+    let site = released_under(own_rules(keeping)).await;
+    for rules in [&counting, keeping] {
+        apply(&site, own_rules(rules)).await;
+        assert_waits(&site, "sitectl host pass-step host-1 keep --erase").await;
+        assert_eq!(site.state(1).await, "WaitingForCleanup/Init");
+    }
+    pass_step(&site, "keep", true).await.unwrap();
+    reach(&site, 1, "WaitingForCleanup/HostCleanup", settings).await;
+}
+
+#[tokio::test]
 async fn a_step_whose_terms_are_unchanged_ends_by_them_under_other_rules() {
     let step = r#"site_step("keep").at("before_wipe").passes_when(|h| "ok=1" in h.host.labels).waits("Keeping").sla(days(2));"#;
     let site = released_under(own_rules(step)).await;

@@ -23,6 +23,8 @@ pub(crate) struct Step {
     pub(super) repeats: bool,
     /// It runs beside the host's own decision, and holds nothing up.
     pub(super) is_aside: bool,
+    /// It counts each time that a host comes to its place, so it does not wait for the other steps there.
+    pub(super) counts_each_arrival: bool,
     /// It runs again when so many seconds have passed since its last run.
     pub(super) every: Option<i64>,
     /// Why what it asks for may interrupt a tenant.

@@ -73,7 +73,8 @@ impl Resolver<'_> {
         // A step that holds the host must neither hide that a later one has ended, nor keep its clock from starting.
         let mut arms: Vec<Arm> = steps().filter_map(Step::ending).collect();
         arms.extend(steps().filter_map(Step::starting_clock));
-        for step in steps() {
+        let (first, others): (Vec<_>, Vec<_>) = steps().partition(|step| step.counts_each_arrival);
+        for step in first.into_iter().chain(others) {
             match &step.work {
                 Work::Waits(waiting) => arms.extend(step.waiting(waiting, offered(ON_REFUSAL))),
                 Work::Counts(counter) => arms.push(step.counting(counter)),

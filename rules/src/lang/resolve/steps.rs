@@ -26,6 +26,8 @@ const MAX_NAME: usize = 64;
 const MAX_DAYS: i64 = 3_650;
 /// How often a step can ask for something.
 const MAX_TIMES: i64 = 100;
+/// Under this name, the shipped rules offer a lasting power-off.
+const POWER_OFF: &str = "power_off";
 
 /// Returns the offers of all marks of a place.
 pub(super) fn offers_at<'d>(blocks: &'d [Block], name: &'d str) -> impl Iterator<Item = &'d Named<Use>> {
@@ -123,6 +125,7 @@ impl Resolver<'_> {
             (None, None) => self.waiting(decl, at, lacking, rules).map(Work::Waits),
         };
         let (applies, is_lintable) = applies?;
+        let counts_each_arrival = decl.value.counts.is_some() && !at.value.counts_again_after.is_empty();
         let suffix = if decl.value.is_once { ONCE } else { "" };
         Some(Step {
             name: decl.name.clone(),
@@ -133,6 +136,7 @@ impl Resolver<'_> {
             every: decl.value.every.as_ref().map(|(seconds, _)| *seconds),
             may_interrupt: decl.value.may_interrupt.as_ref().map(|why| why.name.clone()),
             is_lintable,
+            counts_each_arrival,
             is_aside: at.value.is_aside,
             repeats: at.value.repeats && !decl.value.is_once,
             work: work?,
@@ -367,6 +371,7 @@ fn described(step: &Step, decl: &StepDecl) -> SiteStep {
         applies: step.applies.clone(),
         order: step.order().map(|order| order.name.clone()),
         is_aside: step.is_aside,
+        turns_off: step.every.is_none() && matches!(&step.work, Work::Asks { what, .. } if &**what == POWER_OFF),
         is_lintable: step.is_lintable,
         name: step.name.clone(),
         at: step.at.clone(),

@@ -19,6 +19,9 @@ use super::{
 };
 use crate::{site::Site, violation::Check, world::site_steps::Answer};
 
+const APPROVE: &str = "site.approve";
+const ARCHIVE: &str = "site.archive";
+
 const TROUBLES: &[Kind<Trouble>] = &[
     Kind::new(2, |_| from_to(SiteStepsEvent::Outage { secs: 900 }, SiteStepsEvent::Outage { secs: 0 })),
     Kind::new(1, |_| from_to(SiteStepsEvent::FailOnce, SiteStepsEvent::Outage { secs: 0 })),
@@ -88,7 +91,9 @@ async fn do_work(site: &mut Site, at: usize) -> Result<()> {
     let request = Request::new(ListWorkRequest { host: site.hosts[at].name.clone(), ..Default::default() });
     let listed = site.watch(operators.list_work(request)).await?.into_inner().orders;
     for order in listed.into_iter().filter(|order| order.action.starts_with("site.") && order.status == "offered") {
-        let answer = std::mem::take(&mut site.world.site_steps.next_answer);
+        let concerns_tenant = [APPROVE, ARCHIVE].contains(&order.action.as_str());
+        let answer =
+            if concerns_tenant { std::mem::take(&mut site.world.site_steps.next_answer) } else { Answer::Done };
         if answer == Answer::Passed {
             return pass_step(site, at, &order).await;
         }
@@ -123,7 +128,7 @@ async fn do_work(site: &mut Site, at: usize) -> Result<()> {
 
 async fn pass_step(site: &mut Site, at: usize, order: &WorkOrder) -> Result<()> {
     let operators = site.controller.operators.clone();
-    let step = if order.action == "site.approve" { "approval" } else { "archive" };
+    let step = if order.action == APPROVE { "approval" } else { "archive" };
     note_done(site, at, &order.action);
     let request = Request::new(PassStepRequest { host: order.host.clone(), step: step.to_owned(), erase: true });
     let what = format!("an operator passes the step {step} of {}", order.host);
@@ -158,9 +163,12 @@ fn note_done(site: &mut Site, at: usize, action: &str) {
     site.count("site steps done");
     let instance = instance_of(site, at);
     let service = &mut site.world.site_steps;
-    if action == "site.approve" {
-        service.approved.extend(instance);
-    } else {
-        service.archived.extend(site.careless.as_ref().and_then(|careless| careless.writers.get(&at)).cloned());
+    match action {
+        APPROVE => service.approved.extend(instance),
+        ARCHIVE => {
+            service.archived.extend(site.careless.as_ref().and_then(|careless| careless.writers.get(&at)).cloned())
+        }
+        "site.inspect" => site.count("periodic steps done"),
+        _ => site.count("tickets for stuck hosts"),
     }
 }

@@ -162,7 +162,7 @@ fn harmful_lease(record: &HostRecord, rules: &RuleSet, order: &str, now: Timesta
 /// Takes a lost step out of those that keep the host's disks.
 async fn release_disks(tx: &mut Tx, record: &HostRecord, step: &str, now: Timestamp) -> Result<(), OpError> {
     let mut kept = KeptDisks::stored(record);
-    kept.steps.remove(step);
+    kept.release(step);
     if kept.steps.is_empty() {
         tx.remove_finding(&record.host.id, KeptDisks::FINDING.id()).await?;
     } else {
