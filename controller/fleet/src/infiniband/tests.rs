@@ -109,7 +109,11 @@ impl Rack {
             ports: self.hosts.iter().flat_map(|host| &host.ports).filter(|port| port.is_own()).map(reading).collect(),
             ..Default::default()
         };
-        let mut cabling = Cabling::of(&report);
+        self.locate(&report);
+    }
+
+    fn locate(&mut self, report: &FabricStatus) {
+        let mut cabling = Cabling::of(report);
         NAMES.iter().zip(&self.hosts).for_each(|(name, host)| cabling.learn(name, host));
         self.hosts.iter_mut().for_each(|host| cabling.locate(host, Timestamp::default()));
     }
@@ -248,4 +252,19 @@ fn a_port_that_was_stored_on_a_foreign_cable_is_in_doubt() {
         "foreign":{"cable":{"switch":1,"port":2},"host":"host-2"}}"#;
     let place: super::Place = serde_json::from_str(stored).unwrap();
     assert_eq!(place.conflicts(), ["is on the cable 0x0000000000000001/2 of host-2"]);
+}
+
+#[test]
+fn an_absent_port_is_doubted_when_another_hosts_adapter_comes_but_not_for_one_that_a_release_has_stored() {
+    let stored =
+        r#"{"cable":{"switch":1,"port":1},"stranger":{"guid":"0x000000000000000b","cable":{"switch":1,"port":1}}}"#;
+    for is_stored in [false, true] {
+        let mut rack = Rack::new(false);
+        if is_stored {
+            rack.hosts[0].ports[0].place = serde_json::from_str(stored).unwrap();
+        }
+        let cables = vec![CableReading { guid: rack.adapters[1].number(), switch_guid: 1, switch_port: 1 }];
+        rack.locate(&FabricStatus { cables, ..Default::default() });
+        assert_eq!(rack.has_key_of(0, rack.adapters[0]), is_stored);
+    }
 }

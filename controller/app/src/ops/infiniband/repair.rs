@@ -13,52 +13,57 @@ use crate::ops::{
 
 const GUID_DIGITS: usize = 16;
 
-/// What has moved between a host and another machine.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Moved {
-    Nothing,
-    Cables,
-    Adapters,
-}
-
 /// What an operator says of a host's adapters.
-pub(in crate::ops) struct Word {
-    moved: Moved,
-    /// The operator has found these GUIDs in these slots.
-    ports: Vec<(String, Guid)>,
-    /// The hosts of these names may lose a port that works.
-    take_from: Vec<String>,
+#[derive(Debug, PartialEq, Eq)]
+pub(in crate::ops) enum Word {
+    /// Nothing has moved between the host and another machine.
+    NothingMoved,
+    CablesMoved,
+    AdaptersMoved,
+    /// The operator has found these GUIDs in these slots. The hosts in `take_from` may lose a port that works.
+    Found {
+        ports: Vec<(String, Guid)>,
+        take_from: Vec<String>,
+    },
 }
 
 impl Word {
     pub(in crate::ops) fn parse(request: &AcceptPartsRequest) -> Result<Self, OpError> {
         let moved = match request.moved.as_str() {
-            "" => Moved::Nothing,
-            "cables" => Moved::Cables,
-            "adapters" => Moved::Adapters,
+            "" => Self::NothingMoved,
+            "cables" => Self::CablesMoved,
+            "adapters" => Self::AdaptersMoved,
             _ => return Err(invalid("moved", "has to be `cables` or `adapters`")),
         };
-        if request.ports.len() > MAX_PORTS {
-            return Err(invalid("ports", format_args!("has more than {MAX_PORTS} entries")));
+        if request.ports.is_empty() {
+            return Ok(moved);
         }
-        if moved != Moved::Nothing && !request.ports.is_empty() {
+        if moved != Self::NothingMoved {
             return Err(invalid("ports", "cannot be given together with `moved`"));
         }
-        let mut ports: Vec<(String, Guid)> = Vec::new();
-        for entry in &request.ports {
-            let (slot, guid) = entry.split_once('=').ok_or_else(|| invalid("ports", "each has to be SLOT=GUID"))?;
-            let slot = slot.trim().to_lowercase();
-            if guid.trim().trim_start_matches("0x").chars().filter(char::is_ascii_hexdigit).count() != GUID_DIGITS {
-                return Err(invalid("ports", format_args!("a GUID has {GUID_DIGITS} hexadecimal digits")));
-            }
-            let guid = guid.trim().parse().map_err(|error| invalid("ports", error))?;
-            if ports.iter().any(|(other_slot, other_guid)| *other_slot == slot || *other_guid == guid) {
-                return Err(invalid("ports", "names a slot or a GUID twice"));
-            }
-            ports.push((slot, guid));
-        }
-        Ok(Self { moved, ports, take_from: request.take_from.clone() })
+        Ok(Self::Found { ports: parse_ports(&request.ports)?, take_from: request.take_from.clone() })
     }
+}
+
+fn parse_ports(entries: &[String]) -> Result<Vec<(String, Guid)>, OpError> {
+    if entries.len() > MAX_PORTS {
+        return Err(invalid("ports", format_args!("has more than {MAX_PORTS} entries")));
+    }
+    let mut ports: Vec<(String, Guid)> = Vec::new();
+    for entry in entries {
+        let (slot, guid) = entry.split_once('=').ok_or_else(|| invalid("ports", "each has to be SLOT=GUID"))?;
+        let slot = slot.trim().to_lowercase();
+        // Tools print GUIDs without leading zeros, but one that is typed from a label must have lost no digit.
+        if guid.trim().trim_start_matches("0x").chars().filter(char::is_ascii_hexdigit).count() != GUID_DIGITS {
+            return Err(invalid("ports", format_args!("a GUID has {GUID_DIGITS} hexadecimal digits")));
+        }
+        let guid = guid.trim().parse().map_err(|error| invalid("ports", error))?;
+        if ports.iter().any(|(other_slot, other_guid)| *other_slot == slot || *other_guid == guid) {
+            return Err(invalid("ports", "names a slot or a GUID twice"));
+        }
+        ports.push((slot, guid));
+    }
+    Ok(ports)
 }
 
 /// Changes a host's ports by the word, and confirms its new cables. Returns a sentence for each port that changes.
@@ -71,15 +76,16 @@ pub(in crate::ops) async fn accept_ports(
     let before = HostPorts::FINDING.read_or_default(record)?;
     let mut after = before.clone();
     let mut accepted = Vec::new();
-    if word.moved == Moved::Cables {
-        accepted = after.confirm_adapters();
-    } else if word.ports.is_empty() {
-        for (slot, guid) in trusted_strangers(host, &before, word.moved)? {
-            accepted.extend(put_in_slot(tx, host, &mut after, &slot, guid, word).await?);
+    let found = match word {
+        Word::CablesMoved => {
+            accepted = after.confirm_adapters();
+            Vec::new()
         }
-    }
-    for (slot, guid) in &word.ports {
-        accepted.extend(put_in_slot(tx, host, &mut after, slot, *guid, word).await?);
+        Word::NothingMoved | Word::AdaptersMoved => trusted_strangers(host, &before, word)?,
+        Word::Found { ports, .. } => ports.clone(),
+    };
+    for (slot, guid) in found {
+        accepted.extend(put_in_slot(tx, host, &mut after, &slot, guid, word).await?);
     }
     accepted.extend(after.confirm_new_cables());
     let fault = &before.fabric.fault;
@@ -91,17 +97,17 @@ pub(in crate::ops) async fn accept_ports(
 }
 
 /// Returns the GUIDs on the host's cables, for a word that names none. Fails if they cannot be taken for its adapters.
-fn trusted_strangers(host: &Host, ports: &HostPorts, moved: Moved) -> Result<Vec<(String, Guid)>, OpError> {
+fn trusted_strangers(host: &Host, ports: &HostPorts, word: &Word) -> Result<Vec<(String, Guid)>, OpError> {
     let strangers = ports.strangers_by_slot();
     let mix_up = ports.mix_up();
-    if moved == Moved::Nothing
+    if *word == Word::NothingMoved
         && let Some(mix_up) = &mix_up
     {
         return Err(ask_what_moved(host, mix_up));
     }
-    let has_conflict = mix_up.is_some() || ports.ports.iter().any(|port| port.taken_by.is_some());
-    let has_unsure_stranger = ports.ports.iter().any(|port| !port.place.conflicts().is_empty());
-    if strangers.is_empty() && (has_unsure_stranger || (moved == Moved::Adapters && has_conflict)) {
+    let has_conflict = ports.ports.iter().any(|port| !port.place.conflicts().is_empty());
+    let has_empty_slot = *word == Word::AdaptersMoved && ports.ports.iter().any(|port| port.taken_by.is_some());
+    if strangers.is_empty() && (has_conflict || has_empty_slot) {
         return Err(OpError::FailedPrecondition(format!(
             "the fabric does not show which other adapter is in {}: name it with `--port SLOT=GUID`",
             host.name
@@ -127,12 +133,15 @@ async fn put_in_slot(
     let Some(owner) = tx.claim_guid(&host.id, guid).await? else {
         return ports.put_in_slot(slot, guid, &host.name, None, now).map_err(wrong_slot);
     };
-    if word.moved == Moved::Nothing && word.ports.is_empty() {
+    if *word == Word::NothingMoved {
         return Err(ask_what_moved(host, &format!("{guid} of {owner} is on a cable of {}", host.name)));
     }
     let owner = stored_host(tx, &owner).await?;
     let before = HostPorts::FINDING.read_or_default(&tx.host_record(&owner.id).await?)?;
-    if !word.ports.is_empty() && before.has_in_place(guid) && !word.take_from.contains(&owner.name) {
+    if let Word::Found { take_from, .. } = word
+        && before.has_in_place(guid)
+        && !take_from.contains(&owner.name)
+    {
         return Err(OpError::FailedPrecondition(format!(
             "{guid} is a working port of {0}, so check its digits. If it is really in {1}, add `--take-from {0}`",
             owner.name, host.name
