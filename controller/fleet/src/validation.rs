@@ -153,12 +153,13 @@ pub fn result(test: &str, outcome: Outcome, message: &str) -> TestResult {
     }
 }
 
-/// Ends a run. Each test without a result is an error for this reason: the running one, or else all that are left.
+/// Ends a run. Each test without a result is an error for this reason: the running one, or else all that are left. A test
+/// that has its result from an earlier boot does not count as running.
 pub fn end(run: &mut ValidationRun, reason: &str) {
     let running = std::mem::take(&mut run.running);
-    let is_missing = |test: &&String| {
-        (running.is_empty() || **test == running) && run.results.iter().all(|result| result.test != **test)
-    };
+    let lacks_result = |test: &str| run.results.iter().all(|result| result.test != test);
+    let is_running = !running.is_empty() && lacks_result(&running);
+    let is_missing = |test: &&String| lacks_result(test) && (!is_running || **test == running);
     let missing: Vec<_> =
         run.tests.iter().filter(is_missing).map(|test| result(test, Outcome::Error, reason)).collect();
     run.results.extend(missing);

@@ -15,6 +15,7 @@ use crate::{
 
 /// Bits of smartctl's exit status.
 const CANNOT_OPEN: i32 = 0b0010;
+const COMMAND_FAILED: i32 = 0b0100;
 const FAILING: i32 = 0b1000;
 /// ATA attributes whose value counts down from 100, as smartctl's database names them.
 const LIFE_LEFT: [&str; 4] =
@@ -45,7 +46,9 @@ fn check(machine: &Machine, disk: &Disk) -> Result<TestResult> {
         Err(error) => result("", Outcome::Failed, format!("{error:#}")),
         Ok(()) if is_unread => result("", Outcome::Error, format!("smartctl {}", ending(&output))),
         Ok(()) if smart["smart_status"].is_null() => {
-            result("", Outcome::Passed, "has no SMART: only reads were tested")
+            let has_failed = output.status.is_some_and(|status| status & COMMAND_FAILED != 0);
+            let gap = if has_failed { "gives no answer to SMART commands" } else { "has no SMART" };
+            result("", Outcome::Passed, format!("{gap}: only reads were tested"))
         }
         Ok(()) => result("", Outcome::Passed, ""),
     };

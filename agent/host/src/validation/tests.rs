@@ -31,8 +31,8 @@ fn with_real_programs(host: &Host) -> Machine {
 #[test]
 fn each_disk_has_its_result_and_one_without_smart_is_still_read() {
     let host = Host::new();
-    let serials = ["GOOD", "FAILING", "UNREADABLE", "RAID", "CLOSED", "WORN"];
-    for (name, serial) in ["sda", "sdb", "sdc", "sdd", "sde", "sdf"].into_iter().zip(serials) {
+    let serials = ["GOOD", "FAILING", "UNREADABLE", "RAID", "CLOSED", "WORN", "MUTE"];
+    for (name, serial) in ["sda", "sdb", "sdc", "sdd", "sde", "sdf", "sdg"].into_iter().zip(serials) {
         host.sata(name, serial);
     }
     host.write("dev/sdc", "");
@@ -41,6 +41,7 @@ fn each_disk_has_its_result_and_one_without_smart_is_still_read() {
         Some("sdb") => fails(8, ""),
         Some("sdd") => fails(2, "DELL or MegaRaid controller, please try adding '-d megaraid,N'"),
         Some("sde") => fails(2, "No such device"),
+        Some("sdg") => fails(4, "SMART Status command failed"),
         Some("sdf") => prints(
             r#"{"smart_status": {"passed": true}, "nvme_smart_health_information_log": {"percentage_used": 120}}"#,
         ),
@@ -55,6 +56,7 @@ fn each_disk_has_its_result_and_one_without_smart_is_still_read() {
         "RAID passed has no SMART: only reads were tested",
         "CLOSED error smartctl has ended with status 2",
         "WORN passed",
+        "MUTE passed gives no answer to SMART commands: only reads were tested",
     ];
     assert_eq!(found, expected);
     assert_eq!(results[5].numbers["wear_percent"], 120);

@@ -26,7 +26,7 @@ pub(super) fn updates(record: &HostRecord, site: &rules::Site) -> rules::Updates
     rules::Updates {
         host_outdated: outdated(false),
         dpus_outdated: outdated(true),
-        unread: site.firmware_check && !standing.is_fresh(record),
+        unread: site.firmware_check && !(standing.is_fresh(record) && standing.unknown.is_empty()),
         host_may_begin: may_begin(HostReprovision),
         dpus_may_begin: may_begin(DpuReprovision),
         host_requested: is_own(HostReprovision),

@@ -48,19 +48,9 @@ impl BootReading {
     }
 
     /// Returns what to store after a full pass that began when `boot` was the last one, or `None` if the pass changes nothing.
-    ///
-    /// An incomplete pass counts if it lacks only resources that were never readable, and `is_gap_lasting`. So such a
-    /// resource holds no host, while one that a boot has made unreadable does.
-    pub(crate) fn after(
-        former: Option<&Self>,
-        boot: Timestamp,
-        reading: &Reading,
-        is_gap_lasting: bool,
-    ) -> Option<Self> {
-        if reading.is_off || former.is_some_and(|former| former.boot == boot.micros()) {
-            return None;
-        }
-        let is_enough = reading.is_complete() || (reading.has_all_that_is_readable() && is_gap_lasting);
-        if is_enough { Some(Self { boot: boot.micros() }) } else { None }
+    pub(crate) fn after(record: &HostRecord, boot: Timestamp, reading: &Reading) -> Option<Self> {
+        let Ok(former) = Self::FINDING.read(record) else { return None };
+        let is_known = former.is_some_and(|former| former.value.boot == boot.micros());
+        if reading.shows_all_parts() && !is_known { Some(Self { boot: boot.micros() }) } else { None }
     }
 }

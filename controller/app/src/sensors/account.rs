@@ -41,28 +41,9 @@ struct Series {
 pub(super) struct Account {
     quick: Series,
     full: Series,
-    /// No complete full pass has met fewer dead links.
-    usual_dead_links: Option<usize>,
 }
 
 impl Account {
-    /// Makes a full reading incomplete if it has more dead links than this BMC usually has, as while that starts.
-    pub(super) fn check_links(&mut self, reading: &mut Reading) {
-        if !reading.has_all_that_is_readable() || reading.is_off {
-            return;
-        }
-        if self.usual_dead_links.is_some_and(|usual| reading.dead_links.len() > usual) {
-            reading.unread.push(format!("the BMC does not find {}", reading.dead_links.join(", ")));
-        } else {
-            self.usual_dead_links = Some(reading.dead_links.len());
-        }
-    }
-
-    /// Takes the dead links of the next full reading as usual.
-    pub(super) fn forget_links(&mut self) {
-        self.usual_dead_links = None;
-    }
-
     pub(super) fn note(&mut self, pass: Pass, reading: &Reading, now: Timestamp) {
         let series = if pass == Pass::Quick { &mut self.quick } else { &mut self.full };
         if reading.is_complete() {
@@ -78,6 +59,11 @@ impl Account {
         }
         series.why = why;
         series.failures = series.failures.saturating_add(1);
+    }
+
+    /// True if the host counts as unread once the next full pass is incomplete.
+    pub(super) fn has_gap_in_full_passes(&self) -> bool {
+        self.full.failures >= FULL_FAILURES - 1
     }
 
     pub(super) fn fails_full_passes(&self) -> bool {

@@ -33,6 +33,12 @@ impl FaultWriter {
         Ok(tx.host(&record.host.id).await?.map(|_| tx))
     }
 
+    async fn put(&self, record: &HostRecord, finding: Finding) -> Result<(), StoreError> {
+        let Some(mut tx) = self.begin(record, None).await? else { return Ok(()) };
+        tx.put_finding(&record.host.id, &finding).await?;
+        tx.commit().await
+    }
+
     /// Replaces a host's faults, with an audit event for those that begin or end. Returns false if the stored faults are
     /// no longer `before`, as after a waiver.
     pub(super) async fn faults(
@@ -70,9 +76,7 @@ impl FaultWriter {
         if known == *shown || !known.missing_from(shown).is_empty() {
             return Ok(());
         }
-        let Some(mut tx) = self.begin(record, None).await? else { return Ok(()) };
-        tx.put_finding(&record.host.id, &KnownDetectors::FINDING.finding(shown, Timestamp::now())).await?;
-        tx.commit().await
+        self.put(record, KnownDetectors::FINDING.finding(shown, Timestamp::now())).await
     }
 
     /// Remembers the parts that a full pass has shown, beside those that are missing.
@@ -82,19 +86,15 @@ impl FaultWriter {
         if after == before {
             return Ok(());
         }
-        let Some(mut tx) = self.begin(record, None).await? else { return Ok(()) };
-        tx.put_finding(&record.host.id, &KnownParts::FINDING.finding(&after, Timestamp::now())).await?;
-        tx.commit().await
+        self.put(record, KnownParts::FINDING.finding(&after, Timestamp::now())).await
     }
 
     /// Remembers the resources that a host's BMC has handed out. A stored value that cannot be read is not replaced.
     pub(super) async fn ever_read(&self, record: &HostRecord, ever_read: &EverRead) -> Result<(), StoreError> {
-        if *ever_read == findings::ever_read(record) || EVER_READ.read(record).is_err() {
+        if EVER_READ.read(record).is_err() || *ever_read == findings::ever_read(record) {
             return Ok(());
         }
-        let Some(mut tx) = self.begin(record, None).await? else { return Ok(()) };
-        tx.put_finding(&record.host.id, &EVER_READ.finding(ever_read, Timestamp::now())).await?;
-        tx.commit().await
+        self.put(record, EVER_READ.finding(ever_read, Timestamp::now())).await
     }
 
     /// Remembers the serial numbers of a host's GPUs.
@@ -104,9 +104,7 @@ impl FaultWriter {
         if after == before {
             return Ok(());
         }
-        let Some(mut tx) = self.begin(record, None).await? else { return Ok(()) };
-        tx.put_finding(&record.host.id, &GpuSerials::FINDING.finding(&after, Timestamp::now())).await?;
-        tx.commit().await
+        self.put(record, GpuSerials::FINDING.finding(&after, Timestamp::now())).await
     }
 
     /// Compares the serial numbers of a host's InfiniBand adapters with the known ones.
@@ -129,9 +127,7 @@ impl FaultWriter {
 
     /// Notes that a host's parts have been read after a boot.
     pub(super) async fn boot_reading(&self, record: &HostRecord, reading: &BootReading) -> Result<(), StoreError> {
-        let Some(mut tx) = self.begin(record, None).await? else { return Ok(()) };
-        tx.put_finding(&record.host.id, &BootReading::FINDING.finding(reading, Timestamp::now())).await?;
-        tx.commit().await
+        self.put(record, BootReading::FINDING.finding(reading, Timestamp::now())).await
     }
 
     /// Stores what has changed of a host's power, unless a command or another reading has come since `record`.

@@ -154,7 +154,6 @@ impl Turns {
     pub(super) fn follow_retry(&mut self, retried_at: Option<Timestamp>, now: Instant) {
         if self.retried_at != retried_at {
             self.retried_at = retried_at;
-            self.account.forget_links();
             self.hasten_full(now);
         }
     }

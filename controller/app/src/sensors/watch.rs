@@ -265,7 +265,7 @@ impl SensorWatch {
         let mut ever_read = None;
         if pass == Pass::Full {
             ever_read.insert(findings::ever_read(&record)).review(&mut reading);
-            turns.account.check_links(&mut reading);
+            reading.is_gap_lasting = turns.account.has_gap_in_full_passes();
             note_lost_parts(&record, &mut reading);
             turns.suspects_loss = !turns.suspects_loss && needs_second_look(&record, &reading);
             if turns.suspects_loss {
@@ -289,7 +289,7 @@ impl SensorWatch {
         let mut boot_reading = None;
         if pass == Pass::Full {
             if !turns.suspects_loss && missing_detectors(&record, &detectors).is_empty() {
-                boot_reading = reading_after_boot(&record, boot, &reading, turns.account.fails_full_passes());
+                boot_reading = BootReading::after(&record, boot, &reading);
             }
             // A BMC needs a while after a boot, so the pauses begin short, and double.
             if boot_reading.is_none()
@@ -362,16 +362,6 @@ fn nothing_read(why: &dyn Display) -> Reading {
 }
 
 /// Returns what a full pass has to store as the reading after a boot. A stored value that cannot be read is not replaced.
-fn reading_after_boot(
-    record: &HostRecord,
-    boot: Timestamp,
-    reading: &Reading,
-    is_gap_lasting: bool,
-) -> Option<BootReading> {
-    let former = BootReading::FINDING.read(record).ok()?.map(|found| found.value);
-    BootReading::after(former.as_ref(), boot, reading, is_gap_lasting)
-}
-
 fn missing_detectors(record: &HostRecord, shown: &KnownDetectors) -> Vec<String> {
     KnownDetectors::FINDING.read_or_default(record).unwrap_or_default().missing_from(shown)
 }

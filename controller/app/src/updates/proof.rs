@@ -125,7 +125,8 @@ impl Proofs {
         if let Some(pcr0) = unapproved_pcr0(record, site) {
             return Some(Lack::Bundle(pcr0));
         }
-        if !is_read_since_boot(record, standing) {
+        let is_tried = |target| standing.trials.iter().any(|trial| trial.target.is_for_same_component(target));
+        if !is_read_since_boot(record, standing) || standing.unknown.iter().any(is_tried) {
             return Some(Lack::Reading);
         }
         if sensors_withhold(site) && BootReading::unread_boot(record).is_some() {

@@ -22,6 +22,8 @@ pub(super) struct Survey {
     pub(super) installed: Vec<Installed>,
     /// What the catalogue does not cover, or the BMCs do not list.
     pub(super) faults: Vec<String>,
+    /// The BMCs have shown no version of these that can be compared.
+    pub(super) unknown: Vec<FirmwareTarget>,
 }
 
 /// Why a host was not surveyed.
@@ -82,6 +84,7 @@ impl Survey {
                 Ok(older) => older,
                 Err(fault) => {
                     self.faults.push(fault.to_string());
+                    self.unknown.push(target::of_host(component));
                     continue;
                 }
             };
@@ -112,11 +115,12 @@ impl Survey {
                 (IMAGE, _) | (_, None) => bmc.image_version(access).await?,
                 (_, Some(pattern)) => bmc.firmware(access, &[pattern.to_owned()]).await?.pop().map(|one| one.version),
             };
+            let file = entry.and_then(|entry| entry.file(component));
             let Some(version) = version.filter(|version| !version.is_empty()) else {
                 self.faults.push(format!("a DPU's BMC does not tell the version of `{component}`"));
+                self.unknown.push(target::of_dpu(component, wanted, file));
                 continue;
             };
-            let file = entry.and_then(|entry| entry.file(component));
             let mut one = installed(&model, &version, target::of_dpu(component, wanted, file));
             one.is_outdated = if component == IMAGE { !version.contains(wanted) } else { version != wanted };
             one.by_hand = matches!(component, "bmc" | "cec") && file.is_none();

@@ -42,6 +42,8 @@ use crate::{
 const MAX_SURVEYS: usize = 64;
 const SURVEY_TIME_LIMIT: Duration = Duration::from_secs(300);
 const READ_AGAIN: Duration = Duration::from_secs(24 * 3_600);
+/// A BMC can lack a version for a while after a boot, so a free host with such a gap is read again after this time.
+const READ_GAP_AGAIN: Duration = Duration::from_secs(5 * 60);
 /// The pause after a failed survey begins with this, and doubles with each further failure.
 const FIRST_RETRY_PAUSE: Duration = Duration::from_secs(2);
 const LONGEST_RETRY_PAUSE: Duration = Duration::from_secs(600);
@@ -151,6 +153,7 @@ impl UpdateWatch {
                 standing.read_in = record.life.version.micros();
                 standing.read_at = began_at.micros();
                 standing.fault = survey.faults.join("; ");
+                standing.unknown = survey.unknown;
                 self.retries.remove(id);
             }
             Err(fault) => {
@@ -320,7 +323,8 @@ fn is_due(record: &HostRecord, rules: &RuleSet, standing: &Standing, digest: &st
         let now = Timestamp::now();
         let read_at = Timestamp::from_micros(standing.read_at);
         // A time in the future is from a clock that was ahead.
-        let is_old = read_at > now || now.since(read_at) > READ_AGAIN;
+        let has_gap = record.instance.is_none() && !standing.unknown.is_empty();
+        let is_old = read_at > now || now.since(read_at) > if has_gap { READ_GAP_AGAIN } else { READ_AGAIN };
         return has_other_catalogue || is_old || awaits_reading || !standing.is_fresh(record);
     }
     let is_set_up = standing.read_at > 0 || record.instance.is_some();

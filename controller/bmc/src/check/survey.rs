@@ -40,13 +40,25 @@ pub(super) async fn read(redfish: &Redfish, access: &Access, machine: &Machine<'
     if machine.class != Class::BlueField {
         report.makes_firmware_accounts = super::openings::hands_out_logins(machine).await.ok();
     }
+    if machine.class == Class::Grace && lacks_address_for_host(machine).await == Ok(true) {
+        let effect =
+            "it has no static address, so a GB200's firmware cannot renew its HTTP boot option: give it 10.0.1.1/24";
+        report.note_not_checked("hostusb0", effect);
+    }
     let pace = Pace::new(SENSORS_TIME_LIMIT, || false);
     if let Some(reading) = report.optional("sensors", redfish.full(access, &pace).await) {
         note_sensors(&reading, report);
         if machine.class != Class::BlueField {
-            note_unseen_parts(&reading, report);
+            note_unseen_parts(machine.class, &reading, report);
         }
     }
+}
+
+/// True if the interface on which the host's firmware reaches its BMC is shown without an address.
+async fn lacks_address_for_host(machine: &Machine<'_>) -> Result<bool, BmcError> {
+    let interfaces = machine.call.members_if_any(&machine.manager().await?.below("EthernetInterfaces")).await?;
+    let Some(path) = interfaces.iter().find(|path| path.ends_with("/hostusb0")) else { return Ok(false) };
+    Ok(machine.call.get(path).await?.body["IPv4StaticAddresses"].as_array().is_some_and(Vec::is_empty))
 }
 
 /// Returns the power state. Fails if the controller could not switch it.
@@ -158,16 +170,17 @@ fn note_sensors(reading: &Reading, report: &mut CheckReport) {
 }
 
 /// Only the operator knows whether the model has these parts.
-fn note_unseen_parts(reading: &Reading, report: &mut CheckReport) {
+fn note_unseen_parts(class: Class, reading: &Reading, report: &mut CheckReport) {
     let present = || reading.parts.iter().filter(|part| !part.is_absent());
     if !present().any(|part| part.kind == PartKind::LeakDetector) {
         let why = "no leak detector was found: if the host has one, name it in `leak_sensors` of a vendor table";
         report.note_not_checked("sensors", why);
     }
     if !present().any(|part| part.is_gpu) {
-        report.note_not_checked(
-            "sensors",
-            "no GPU was found: if the host has any, name them in `gpus` of a vendor table",
-        );
+        let remedy = match class {
+            Class::Supermicro => "put `use: [supermicro-gpus]` into the site's vendor tables",
+            _ => "name them in `gpus` of a vendor table",
+        };
+        report.note_not_checked("sensors", &format!("no GPU was found: if the host has any, {remedy}"));
     }
 }

@@ -15,10 +15,15 @@ const MAX_RESOURCES: usize = 10_000;
 pub struct EverRead(Vec<u32>);
 
 impl EverRead {
-    /// Fills in [`Reading::lost`], and remembers what this pass has read.
+    /// Fills in [`Reading::lost`], and remembers what this pass has read. A dead link to a resource that has been read
+    /// before makes the reading incomplete, as while a BMC starts.
     pub fn review(&mut self, reading: &mut Reading) {
         let was_read = |path: &&String| self.0.binary_search(&digest(path)).is_ok();
         reading.lost = reading.refused.iter().filter(was_read).cloned().collect();
+        let not_found = Vec::from_iter(reading.dead_links.iter().filter(was_read).map(String::as_str));
+        if !not_found.is_empty() && !reading.is_off {
+            reading.unread.push(format!("the BMC does not find {}", not_found.join(", ")));
+        }
         if self.0.len() < MAX_RESOURCES {
             self.0.extend(&reading.read);
             self.0.sort_unstable();

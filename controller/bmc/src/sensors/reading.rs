@@ -74,6 +74,8 @@ pub struct Reading {
     pub refused: Vec<String>,
     /// Those of them that it has handed out before. [`super::EverRead`] fills them in.
     pub lost: Vec<String>,
+    /// The passes before it were incomplete too. A caller that knows them fills this in.
+    pub is_gap_lasting: bool,
     /// These are the entries of `unread`, if `refused` explains all of them.
     pub(super) refusals: Vec<String>,
     /// These are the digests of the paths that were read.
@@ -93,6 +95,13 @@ impl Reading {
     #[must_use]
     pub fn has_all_that_is_readable(&self) -> bool {
         !self.parts.is_empty() && self.lost.is_empty() && self.unread.iter().all(|why| self.refusals.contains(why))
+    }
+
+    /// Whether it shows all that this BMC will show of a host that is on. A resource that has never been readable does not
+    /// count against that for good.
+    #[must_use]
+    pub fn shows_all_parts(&self) -> bool {
+        !self.is_off && (self.is_complete() || (self.is_gap_lasting && self.has_all_that_is_readable()))
     }
 
     /// Returns the name and the serial number of each GPU that shows one.
@@ -122,7 +131,7 @@ impl Reading {
     #[must_use]
     pub fn shows_end_of(&self, fault: &Fault) -> bool {
         if fault.is_of_missing_part() {
-            return self.is_complete() && !self.is_off;
+            return self.shows_all_parts();
         }
         let Some(part) = self.part_with(fault) else {
             // An entry of a list of active faults has no other way to end.

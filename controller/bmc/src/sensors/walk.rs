@@ -381,6 +381,10 @@ impl<'a> Walk<'a> {
             self.reader.note_unread("the BMC lists no system".to_owned());
         }
         let is_off = self.systems.iter().any(|(_, system)| system["PowerState"].as_str().is_some_and(|it| it != "On"));
+        let power = power_of_host(&self.systems);
+        if is_off && power == Some(crate::PowerState::On) {
+            self.reader.note_unread("one of the BMC's systems is not on, although the host is".to_owned());
+        }
         for sensor in self.parts.all.iter().filter(|part| part.is_leak_sensor) {
             self.layout.add_leak_sensor(sensor.path.split('#').next().unwrap_or_default());
         }
@@ -391,7 +395,7 @@ impl<'a> Walk<'a> {
         Ok(Reading {
             parts: self.parts.all,
             is_off,
-            power: power_of_host(&self.systems),
+            power,
             layout,
             lacks_events: self.lacks_events,
             ..self.reader.into_reading()

@@ -374,3 +374,33 @@ async fn only_a_resource_that_has_been_readable_keeps_a_fault_of_the_system() {
     let cut_off = client().quick(&access, layout, &Pace::new(Duration::ZERO, || false)).await.unwrap();
     assert!(!cut_off.has_all_that_is_readable());
 }
+
+#[tokio::test]
+async fn a_dead_link_counts_as_unread_only_if_its_resource_has_been_readable() {
+    let mut resources = machine_with_parts();
+    resources.remove("/redfish/v1/S");
+    let access = serve(resources).await;
+    let without_storage = async || client().full(&access, &pace()).await.unwrap();
+    let mut ever_read = EverRead::default();
+    let mut first = without_storage().await;
+    ever_read.review(&mut first);
+    assert!(first.is_complete(), "{:?}", first.unread);
+
+    ever_read.review(&mut read_with(machine_with_parts(), "/Systems/1", "/Status/Health", json!("OK")).await);
+    let mut later = without_storage().await;
+    ever_read.review(&mut later);
+    later.is_gap_lasting = true;
+    assert_eq!(later.unread, ["the BMC does not find /redfish/v1/S"]);
+    assert!(!later.shows_all_parts());
+}
+
+#[tokio::test]
+async fn a_board_that_is_off_in_a_running_host_is_a_gap() {
+    let mut resources = machine_with_parts();
+    let systems = json!({ "Members": [link("/Systems/1"), link("/Systems/HGX")] });
+    resources.insert("/redfish/v1/Systems".into(), systems);
+    resources.insert("/redfish/v1/Systems/1".into(), json!({ "PowerState": "On", "Bios": link("/Systems/1/Bios") }));
+    resources.insert("/redfish/v1/Systems/HGX".into(), json!({ "PowerState": "Off" }));
+    let reading = client().full(&serve(resources).await, &pace()).await.unwrap();
+    assert_eq!(reading.unread, ["one of the BMC's systems is not on, although the host is"]);
+}

@@ -155,6 +155,35 @@ async fn what_the_bmc_withholds_is_no_verdict_on_the_host() {
 }
 
 #[tokio::test]
+async fn the_report_says_how_a_hosts_firmware_reaches_its_bmc() {
+    const MANAGER: &str = "/redfish/v1/Managers/BMC_0";
+    for (addresses, makes_accounts) in [(json!([]), true), (json!([{ "Address": "10.0.1.1" }]), false)] {
+        let (bmc, access) = vendor("grace").await;
+        let logins = json!({ "CredentialBootstrapping": { "EnableAfterReset": makes_accounts } });
+        let interface = json!({ "IPv4StaticAddresses": addresses });
+        for (collection, id, body) in [("HostInterfaces", "1", logins), ("EthernetInterfaces", "hostusb0", interface)] {
+            let path = format!("{MANAGER}/{collection}/{id}");
+            bmc.add(&format!("{MANAGER}/{collection}"), &json!({ "Members": [{ "@odata.id": path }] }));
+            bmc.add(&path, &body);
+        }
+        let report = check(&client(), &access, None).await;
+        assert_eq!(report.makes_firmware_accounts, Some(makes_accounts));
+        assert_eq!(report.not_checked.iter().any(|line| line.contains("hostusb0")), addresses == json!([]));
+    }
+}
+
+#[tokio::test]
+async fn the_entry_that_a_check_names_finds_a_supermicros_gpus() {
+    const DEVICES: &str = "/redfish/v1/Chassis/1/PCIeDevices";
+    let (bmc, access) = vendor("supermicro").await;
+    let paths = ["GPU1", "GPU2", "NIC9"].map(|id| format!("{DEVICES}/{id}"));
+    bmc.add(DEVICES, &json!({ "Members": paths.clone().map(|path| json!({ "@odata.id": path })) }));
+    paths.iter().for_each(|path| bmc.add(path, &json!({ "Status": { "Health": "OK" } })));
+    assert_not_checked(&check(&client(), &access, None).await, "`use: [supermicro-gpus]`");
+    assert_eq!(check(&with_tables("use: [supermicro-gpus]"), &access, None).await.sensors.unwrap().gpus, 2);
+}
+
+#[tokio::test]
 async fn a_bios_is_unknown_only_if_it_shows_attributes() {
     for (attributes, words) in
         [(json!({ "EGM": true }), "not one that the vendor tables know"), (json!({}), "not ready")]

@@ -77,6 +77,9 @@ pub struct Standing {
     pub installed: Vec<Installed>,
     /// Why some cannot be compared; empty if all can.
     pub fault: String,
+    /// The catalogue names these, but the BMCs have shown no version of them that can be compared.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub unknown: Vec<FirmwareTarget>,
     /// Updates that the host has begun.
     pub tried: BTreeSet<String>,
     /// Those that have failed.

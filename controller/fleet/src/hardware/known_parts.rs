@@ -9,9 +9,8 @@ use crate::records::{End, Repair, Stored, Times, TypedFinding};
 
 /// No more parts of one host are remembered.
 const MAX_PARTS: usize = 128;
-/// New firmware can rename parts, so any other part of its kind can stand for one. A label begins with the kind.
-const LIKENESSES: &[Likeness<String>] =
-    &[|one, other| one == other, |one, other| one.split(' ').next() == other.split(' ').next()];
+/// New firmware can rename parts, so any other part of its kind can stand for one.
+const LIKENESSES: &[Likeness<String>] = &[|one, other| one == other, |one, other| is_same_kind(one, other)];
 
 /// The labels of the parts that a host is expected to have, in order. Two parts can have the same label.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -22,26 +21,31 @@ impl KnownParts {
     pub const FINDING: TypedFinding<Self> =
         TypedFinding::declare(Stored::named("hardware_health.parts"), Repair::READ_AGAIN, Times::None, End::Machine);
 
-    /// Returns those that a full pass shows to be gone. An incomplete pass shows that only by calling a part absent.
+    /// Returns those that a full pass shows to be gone. An incomplete pass shows that by calling a part absent. If it
+    /// lacks only what was never readable, other parts of that kind show it too.
     #[must_use]
     pub fn missing_from(&self, reading: &Reading) -> Vec<String> {
         if reading.is_off {
             return Vec::new();
         }
-        let mut missing = unpaired(self.0.clone(), present_in(reading), LIKENESSES);
-        if !reading.is_complete() {
-            missing.retain(|label| reading.parts.iter().any(|part| part.is_absent() && part.label() == *label));
-        }
+        let present = present_in(reading);
+        let is_called_absent =
+            |label: &String| reading.parts.iter().any(|part| part.is_absent() && part.label() == *label);
+        let is_kind_shown =
+            |label: &String| reading.shows_all_parts() && present.iter().any(|other| is_same_kind(label, other));
+        let mut missing = unpaired(self.0.clone(), present.clone(), LIKENESSES);
+        missing.retain(|label| reading.is_complete() || is_called_absent(label) || is_kind_shown(label));
         missing
     }
 
-    /// Returns those that are expected after a full pass: the present ones and the missing ones.
+    /// Returns those that are expected after a full pass: the present ones, and the known ones that it does not show.
     #[must_use]
     pub fn after(&self, reading: &Reading) -> Self {
-        if reading.is_off || !reading.is_complete() {
+        if !reading.shows_all_parts() {
             return self.clone();
         }
-        let mut labels = [self.missing_from(reading), present_in(reading)].concat();
+        let mut labels = present_in(reading);
+        labels.extend(unpaired(self.0.clone(), labels.clone(), LIKENESSES));
         labels.sort();
         labels.truncate(MAX_PARTS);
         Self(labels)
@@ -51,6 +55,11 @@ impl KnownParts {
     pub fn forget(&mut self, label: &str) {
         self.0.retain(|known| known != label);
     }
+}
+
+/// A label begins with its part's kind.
+fn is_same_kind(one: &str, other: &str) -> bool {
+    one.split(' ').next() == other.split(' ').next()
 }
 
 fn present_in(reading: &Reading) -> Vec<String> {

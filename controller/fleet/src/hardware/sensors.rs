@@ -69,7 +69,7 @@ impl KnownFault {
     /// Returns it after a pass that has not found it, or `None` if it has ended.
     fn not_found(&self, reading: &Reading, quiet_time: Duration, now: Timestamp) -> Option<Self> {
         // A waiver that outlasted its part would hide a fault of the next part in that place.
-        let is_waived_and_gone = self.waiver.is_some() && reading.is_complete() && !reading.is_off;
+        let is_waived_and_gone = self.waiver.is_some() && reading.shows_all_parts();
         if !reading.shows_end_of(&self.fault) && !is_waived_and_gone {
             return Some(Self { quiet_since: None, ..self.clone() });
         }

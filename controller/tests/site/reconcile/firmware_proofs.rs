@@ -87,6 +87,20 @@ async fn only_a_boot_proves_a_file_and_another_file_of_that_version_is_untried()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_component_that_shows_no_version_is_unread_and_keeps_its_trial_open() {
+    let rig = Rig::after_first_installation().await;
+    rig.site.vendor().set_property(&format!("/redfish/v1/UpdateService/FirmwareInventory/{BIOS}"), "/Version", "");
+    rig.site.event("rebooted", &[]).await.unwrap();
+    assert_eq!(rig.second_host().await, "untried, waits");
+    assert!(rig.site.list_hosts().await[0].withheld.contains("FirmwareUnproven"));
+    let switches = rules::Site { firmware_check: true, ..bare_site() };
+    for (number, is_unread) in [(1, true), (2, false)] {
+        let snapshot = app::facts::snapshot(&rig.site.record(number).await, &switches, types::Timestamp::now());
+        assert_eq!(snapshot.updates.unread, is_unread);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_unwell_host_proves_nothing_and_its_deletion_stops_that_file_until_an_operator_resumes() {
     let rig = Rig::after_first_installation().await;
     rig.site.put_alert("Thermal", "PreventAllocations").await.unwrap();

@@ -304,6 +304,28 @@ async fn a_lost_fan_is_critical_until_it_is_replaced_waived_or_accepted() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_resource_that_was_never_readable_hides_no_lost_fan() {
+    const POWER: &str = "/redfish/v1/Chassis/Tray/Power";
+    let mut watched = Watched::start().await;
+    let bmc = watched.site.vendor_of(1);
+    bmc.set_faults(|faults| faults.garbled = Some("/Power".into()));
+    bmc.add(POWER, &json!({}));
+    bmc.add("/redfish/v1/Chassis/Tray", &json!({ "Power": { "@odata.id": POWER } }));
+    let all = [("Fan1", "Enabled"), ("Fan2", "Enabled"), ("Fan3", "Enabled")];
+    let lacks_fan = |record: &fleet::HostRecord| {
+        KnownFaults::of(record).all().iter().any(|known| known.fault.part == "sensor Fan3")
+    };
+    watched.passes(2, true).await;
+    watched.site.vendor_of(1).set_property(THERMAL, "/Fans", fans(&all));
+    watched.passes(3, true).await;
+
+    watched.site.vendor_of(1).set_property(THERMAL, "/Fans", fans(&all[..2]));
+    watched.until_host(1, lacks_fan).await;
+    watched.site.vendor_of(1).set_property(THERMAL, "/Fans", fans(&all));
+    watched.until_host(1, |record| !lacks_fan(record)).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_boot_is_read_once_all_that_was_readable_before_has_been_read_again() {
     const POWER: &str = "/redfish/v1/Chassis/Tray/Power";
     let mut watched = Watched::start().await;

@@ -68,3 +68,21 @@ fn is_about_whole_bmc(error: &BmcError) -> bool {
     let is_internal_error = matches!(error, BmcError::Refused { status: 500..=502, .. });
     error.is_about_login() || (error.retryable() && !is_internal_error)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_account_is_the_sites_own_only_up_to_its_named_role() {
+        let own_accounts = BTreeMap::from([("monitor".to_owned(), "Operator".to_owned())]);
+        for (name, role, expected) in [
+            ("monitor", "Operator", true),
+            ("monitor", "ReadOnly", true),
+            ("monitor", "Administrator", false),
+            ("monitor2", "ReadOnly", false),
+        ] {
+            assert_eq!(is_own(&Account::new(name, role), &own_accounts), expected, "{name} {role}");
+        }
+    }
+}
