@@ -30,3 +30,15 @@ pub(crate) fn runs_other_instance(record: &HostRecord) -> bool {
     });
     !record.host.use_admin_network && (is_reported || OTHER_INSTANCE.is_set(record))
 }
+
+/// True if the database has the host on its tenant's network, while its primary DPU runs a later version without an instance.
+/// Other tenants may have used the disks since, so that instance must not come back.
+pub(crate) fn has_instance_ended(record: &HostRecord) -> bool {
+    let Some(primary) = record.dpus.first() else { return false };
+    let Some(later) = record.numbers_of(&primary.id).held.and_then(|held| held.observed_network_version) else {
+        return false;
+    };
+    // A poll can fence a DPU before it has reported what it runs.
+    let report = record.observations.get(&primary.id).filter(|seen| seen.observed_network_version == Some(later));
+    record.instance.is_some() && !record.host.use_admin_network && report.is_some_and(|seen| seen.instance.is_none())
+}

@@ -316,9 +316,14 @@ impl Worker {
             let refusal = match is_passive(decision) {
                 true => hold.map(Refusal::Held),
                 false => {
-                    let waits_for_bmc =
-                        |hold: &Hold| hold.interlock() == Interlock::Machine && matches!(decision, Decision::Wait(_));
-                    Box::pin(self.refusal(&evaluation)).await?.or_else(|| hold.filter(waits_for_bmc).map(Refusal::Held))
+                    let waits_in_vain = |hold: &Hold| match hold.interlock() {
+                        _ if !matches!(decision, Decision::Wait(_)) => false,
+                        Interlock::Machine => true,
+                        // No service can take a step's order meanwhile.
+                        Interlock::Database => rules.deciding_step(snapshot).is_some(),
+                        _ => false,
+                    };
+                    Box::pin(self.refusal(&evaluation)).await?.or_else(|| hold.filter(waits_in_vain).map(Refusal::Held))
                 }
             };
             match refusal {

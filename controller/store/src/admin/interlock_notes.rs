@@ -144,6 +144,12 @@ impl Store {
         notes.restored_at
     }
 
+    /// Returns the time of the newest report that the last restored backup had. The backup is at least that new.
+    #[must_use]
+    pub fn newest_restored_report(&self) -> Option<Timestamp> {
+        self.notes().newest_restored_report.filter(|at| *at > Timestamp::default())
+    }
+
     /// Remembers that a DPU has called which serves a tenant of whom the site knows nothing.
     pub fn remember_unknown_tenant(&self, now: Timestamp) {
         self.notes().unknown_tenant_at = Some(now);

@@ -19,7 +19,7 @@ const RESTARTS: &str = "WaitingForCleanup/CreateBossVolume/RebootHost";
 const CLEANING: &str = "WaitingForCleanup/HostCleanup";
 
 /// The report of a DPU that serves a tenant at a version which was made just now.
-pub(super) fn serving(n: usize, number: u32) -> forge::DpuNetworkStatus {
+pub(crate) fn serving(n: usize, number: u32) -> forge::DpuNetworkStatus {
     let version = format!("V{number}-T{}", Timestamp::now().micros());
     forge::DpuNetworkStatus {
         network_config_version: Some(version.clone()),
@@ -29,7 +29,7 @@ pub(super) fn serving(n: usize, number: u32) -> forge::DpuNetworkStatus {
     }
 }
 
-pub(super) async fn accept(site: &ManagedSite) -> Result<(), tonic::Status> {
+pub(crate) async fn accept(site: &ManagedSite) -> Result<(), tonic::Status> {
     site.operators.accept_dpu(Request::new(site::AcceptDpuRequest { dpu: "host-1-dpu0".into() })).await.map(drop)
 }
 
@@ -280,6 +280,28 @@ async fn a_former_tenant_does_not_get_the_system_of_the_next() {
     assert!(site.record(1).await.is_quarantined(), "the later tenant's system still runs");
     super::reach(&site, 1, CLEANING, settings).await;
     assert!(!site.bmc(1).resets().is_empty() && site.record(1).await.instance.is_none());
+}
+
+#[tokio::test]
+async fn an_instance_that_has_ended_since_the_backup_is_named_and_does_not_come_back() {
+    let site = ManagedSite::start(1, "Ready").await;
+    let ended = super::rent(&site, 1).await.remove(0);
+    let free = forge::DpuNetworkStatus { instance_id: None, instance_network_config_version: None, ..serving(1, 9) };
+    let site = restored(site).await;
+    site.report(free).await.unwrap();
+    let dry_run = resume(&site, false).await;
+    assert_eq!(dry_run.unconfirmed[0].why, "shows that the backup's instance has ended");
+    for words in
+        ["of tenant-a has ended since the backup", "the usage records of the listed hosts cannot be trusted from 20"]
+    {
+        assert!(dry_run.next_steps.iter().any(|step| step.contains(words)), "{words}: {dry_run:?}");
+    }
+    assert!(accept(&site).await.unwrap_err().message().contains("`sitectl instance delete "));
+
+    site.release(&ended).await.unwrap();
+    accept(&site).await.unwrap();
+    resume(&site, true).await;
+    super::reach(&site, 1, CLEANING, settings).await;
 }
 
 #[tokio::test]

@@ -24,6 +24,7 @@ use proto::{
 };
 use tonic::{Request, Status};
 
+pub(crate) use self::database::{accept, serving};
 use crate::support::{ManagedSite, host, settings, shipped_pack};
 
 /// A guard that holds for every tenant's host, as a label or a time of day would.
@@ -87,7 +88,7 @@ async fn hold(site: &ManagedSite, n: usize) -> Option<String> {
     site.explain(n).await.held.map(|held| format!("{}: {}", held.interlock, held.action))
 }
 
-async fn pass(site: &ManagedSite, n: usize, interlock: &str) -> Result<site::HeldHost, Status> {
+pub(crate) async fn pass(site: &ManagedSite, n: usize, interlock: &str) -> Result<site::HeldHost, Status> {
     let request =
         site::PassInterlockRequest { host: format!("host-{n}"), interlock: interlock.into(), action: String::new() };
     Ok(site.operators.pass_interlock(Request::new(request)).await?.into_inner())

@@ -6,7 +6,7 @@ use types::Timestamp;
 
 use super::{fencing::unfence, holdings::differs_only_by_rollouts};
 use crate::{
-    interlocks::{is_quarantine_for_fenced, lost_hand_over, runs_other_instance},
+    interlocks::{has_instance_ended, is_quarantine_for_fenced, lost_hand_over, runs_other_instance},
     network::{OPERATOR, dpu_name, give_dpu_addresses, rivals_of_vpc},
     ops::{
         caller::{Caller, Permission},
@@ -31,6 +31,7 @@ impl Operations {
             )));
         };
         let record = tx.host_record(&dpu.host).await?;
+        check_not_ended(&record)?;
         check_no_other_system(&record, &dpu)?;
         check_no_rival(&mut tx, &record).await?;
         if runs_other_instance(&record) {
@@ -118,6 +119,22 @@ impl Operations {
 /// agent that cannot verify its DPU names neither a version nor an instance.
 fn has_reported_what_it_runs(record: &HostRecord, dpu: &Dpu, held: &HeldVersions) -> bool {
     record.observations.get(&dpu.id).is_some_and(|seen| seen.observed_network_version == held.observed_network_version)
+}
+
+/// Refuses to bring back an instance that has ended since the backup.
+fn check_not_ended(record: &HostRecord) -> Result<(), OpError> {
+    let Some(own) = &record.instance else { return Ok(()) };
+    if own.deletion_requested_at.is_some() || !has_instance_ended(record) {
+        return Ok(());
+    }
+    Err(OpError::FailedPrecondition(format!(
+        "instance {} of {} has ended since the backup, and others may have used the disks of {}: run \
+         `sitectl instance delete {}` first",
+        own.id_and_name(),
+        own.tenant,
+        record.host.name,
+        own.id
+    )))
 }
 
 /// Refuses to put the system of a lost instance on the network of the instance that the backup has on its host.

@@ -11,7 +11,7 @@ use super::holdings::differs_only_by_rollouts;
 use crate::{
     facts::awaits_call_home,
     infiniband::cuts_by_resume,
-    interlocks::{has_reported_since, lost_hand_over, runs_other_instance},
+    interlocks::{has_instance_ended, has_reported_since, lost_hand_over, runs_other_instance},
     ops::context::Operations,
 };
 
@@ -20,6 +20,7 @@ use crate::{
 enum Unconfirmed {
     NotInBackup,
     OtherInstance,
+    InstanceEnded,
     NewerVersion,
     Behind,
     Silent,
@@ -30,6 +31,7 @@ impl Unconfirmed {
         match self {
             Self::NotInBackup => "is not in the backup: add its host",
             Self::OtherInstance => "serves an instance that is not in the backup",
+            Self::InstanceEnded => "shows that the backup's instance has ended",
             Self::NewerVersion => "runs a newer version than the backup has",
             Self::Behind => "does not run the site's configuration yet",
             Self::Silent => "has not reported since the restore",
@@ -95,6 +97,7 @@ impl Operations {
                 .push("InfiniBand has not been read, so its cuts are not known: see `sitectl ib status`".to_owned());
         }
         survey.next_steps.extend(self.address_steps(site));
+        let position_of_usage = survey.next_steps.len();
         // The hosts come last, because a long list loses its end.
         for host in site.host_ids() {
             tokio::task::consume_budget().await;
@@ -102,7 +105,19 @@ impl Operations {
                 self.survey_host(&mut survey, site, &record, fresh_after);
             }
         }
+        if !survey.unconfirmed.is_empty() {
+            survey.next_steps.insert(position_of_usage, self.usage_step());
+        }
         survey
+    }
+
+    /// Says which usage records cannot be trusted. An instance that has come or gone has changed its DPUs' versions.
+    fn usage_step(&self) -> String {
+        let since = self.store.newest_restored_report().map_or("the backup".to_owned(), |at| at.to_string());
+        format!(
+            "the usage records of the listed hosts cannot be trusted from {since} on: they lack later instances, and still \
+             count those that have ended. Correct those bills by hand"
+        )
     }
 
     fn survey_host(&self, survey: &mut Survey, site: &SiteCache, record: &HostRecord, fresh_after: Timestamp) {
@@ -116,6 +131,14 @@ impl Operations {
                 "the tenant of {0} may have got it after the backup. If so, run `sitectl interlock return {0}`. \
                  Otherwise wait until it is held, and run `sitectl interlock pass {0} database`",
                 host.name
+            ));
+        }
+        if let Some(ended) = record.instance.as_ref().filter(|instance| instance.deletion_requested_at.is_none())
+            && (has_instance_ended(record) || runs_other_instance(record))
+        {
+            survey.next_steps.push(format!(
+                "instance {} of {} has ended since the backup: run `sitectl instance delete {}` before you accept a DPU of {}",
+                ended.id_and_name(), ended.tenant, ended.id, host.name
             ));
         }
         if awaits_call_home(record) {
@@ -201,10 +224,11 @@ impl Operations {
                 format!("disconnects instance {served} of {tenant}")
             }
             Some(served) => format!("gives instance {served} the configuration that the backup has"),
+            None if has_instance_ended(record) => "lets the release of the ended instance go on".to_owned(),
             None => format!("gives {host} the configuration that the backup has"),
         };
         let has_unknown_data = record.host.use_admin_network && self.may_have_unknown_data(record, dpu, held);
-        if has_unknown_data || runs_other_instance(record) {
+        if has_unknown_data || has_instance_ended(record) || runs_other_instance(record) {
             effect += &format!(", and has {host} ERASED");
         }
         format!("`dpu accept {}` {effect}", dpu.name)
@@ -222,6 +246,7 @@ fn why_unconfirmed(record: &HostRecord, dpu: &Dpu, fresh_after: Timestamp) -> Op
     let other_instance = seen.and_then(|seen| seen.instance).is_some_and(|id| instance.is_none_or(|own| own.id != id));
     match (record.numbers_of(&dpu.id).held, seen) {
         (Some(_), _) if other_instance => Some(Unconfirmed::OtherInstance),
+        (Some(_), _) if has_instance_ended(record) => Some(Unconfirmed::InstanceEnded),
         (Some(_), _) => Some(Unconfirmed::NewerVersion),
         (None, None) => Some(Unconfirmed::Silent),
         // It was added during the pause, and can be configured only after it.
