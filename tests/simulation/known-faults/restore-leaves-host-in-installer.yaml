@@ -3,10 +3,11 @@ shows:
   - check: ready
     says: ["is ready, but its host runs the site's image", "after the database has gone back during its installation"]
 events:
-  - tenants: {do: create_server, tenant: amber, name: a, host: 3, image: true}
+  - tenants: {do: create_server, tenant: amber, name: a, host: 6, image: true}
   - rest
+  - wait: 20
   - recovery: {do: back_up}
   - tenants: {do: reinstall, tenant: amber, name: a}
-  # The installer has booted by then, and has not reported.
+  # The installer has booted by then, and has not reported. That also depends on the random numbers that were drawn before.
   - wait: 130
   - recovery: {do: restore}

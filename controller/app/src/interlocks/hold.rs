@@ -195,7 +195,7 @@ impl Hold {
             Cause::Unreadable { description, .. } => description.clone(),
             Cause::OtherMachine(doubt) => format!("{doubt}. Correct the BMC's address; {pass} says that it is right"),
             Cause::StepLost(step) => format!(
-                "the step `{step}` was keeping its disks, and new rules have ended it for this host. They stay until \
+                "the step `{step}` was keeping its disks, and has ended after a change of the rules. They stay until \
                  the step applies to the host again, or you run `sitectl host pass-step {host} {step} --erase`"
             ),
             Cause::TooManyRetired if self.action == Retirement::POWER_OFF => format!(

@@ -9,11 +9,12 @@
 //! **Steps.**
 //!
 //! 1. Before each decision, the reconciler stores which steps keep the disks, and on which terms they began to.
-//! 2. A step leaves that record when it passes or ends on those terms.
-//! 3. A step is *lost* if the rules lack it or give it another way to pass, and once a changed condition or a shortened
-//!    limit would end it. The host then stays where it is.
-//! 4. That loss is stored, because the other rules may have changed what the step reads, such as a counter. It ends only
-//!    when the step holds the host again, or with `sitectl host pass-step`.
+//! 2. Once the rules lack a step or give it other terms, its terms are forgotten for good. Undoing the edit does not bring
+//!    them back, because the host's counters, labels or orders may have changed meanwhile.
+//! 3. A step leaves the record when it ends on its terms, or at the longest limit that it has had.
+//! 4. A step that is missing or ends in any other way is *lost*. The host then stays where it is, so the step goes on if
+//!    it applies again.
+//! 5. `sitectl host pass-step` takes a step out of the record.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -28,14 +29,11 @@ use serde::{Deserialize, Serialize};
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct KeptDisks {
     pub(crate) steps: BTreeSet<String>,
-    /// Each had these terms when it began to keep them.
+    /// These have had the same terms since they began to keep them.
     #[serde(default)]
     terms: BTreeMap<String, StepTerms>,
     /// For those that have always passed at a limit, the longest one in seconds.
     limits: BTreeMap<String, i64>,
-    /// These were lost, and have not held the host since.
-    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
-    lost: BTreeSet<String>,
 }
 
 impl KeptDisks {
@@ -65,20 +63,23 @@ impl KeptDisks {
         if !has_data(snapshot) {
             return Self::default();
         }
-        let known = Self::known(record, rules, snapshot);
+        let mut known = Self::known(record, rules, snapshot);
         let statuses = before_wipe(rules, snapshot);
-        let lost = BTreeSet::from_iter(known.lost(&statuses));
-        if !lost.is_empty() {
-            return Self { lost, ..known };
+        known.terms.retain(|name, terms| statuses.iter().any(|step| step.name == name && step.terms == *terms));
+        if !known.lost(&statuses).is_empty() {
+            return known;
         }
         let deciding = rules.deciding_step(snapshot);
         let is_at_place = statuses.iter().any(|step| Some(step.name) == deciding);
         let keeping = statuses.iter().filter(|step| step.is_open && (is_at_place || known.steps.contains(step.name)));
         let steps = BTreeSet::from_iter(keeping.clone().map(|step| step.name.to_owned()));
-        let first_terms = |step: &StepStatus<'_>| known.terms.get(step.name).copied().unwrap_or(step.terms);
-        let terms = keeping.clone().map(|step| (step.name.to_owned(), first_terms(step))).collect();
+        // A step whose time is up has kept its promise, so it may pass whatever its terms have been.
+        let may_end = |step: &&StepStatus<'_>| {
+            !known.steps.contains(step.name) || known.terms.contains_key(step.name) || step.is_time_up
+        };
+        let terms = keeping.clone().filter(may_end).map(|step| (step.name.to_owned(), step.terms)).collect();
         let limits = keeping.filter_map(|step| Some((step.name.to_owned(), known.promised_limit(step)?))).collect();
-        Self { steps, terms, limits, lost }
+        Self { steps, terms, limits }
     }
 
     /// Takes a step out of the record, on an operator's word.
@@ -86,7 +87,6 @@ impl KeptDisks {
         self.steps.remove(step);
         self.terms.remove(step);
         self.limits.remove(step);
-        self.lost.remove(step);
     }
 
     /// Returns the steps that have kept the host's disks, and that do so no more under these rules.
@@ -128,16 +128,10 @@ impl KeptDisks {
 
     /// True if a step keeps the disks, or has ended as it promised.
     fn is_intact(&self, step: &StepStatus<'_>) -> bool {
-        if self.lost.contains(step.name) && !step.is_open {
-            return false;
+        if step.is_time_up {
+            return self.promised_limit(step) == step.passes_after;
         }
-        if step.is_time_up && self.promised_limit(step) != step.passes_after {
-            return false;
-        }
-        let Some(promised) = self.terms.get(step.name) else { return step.is_open || step.has_passed };
-        // A pass cannot be taken back, so another way to it counts at once.
-        promised.passes == step.terms.passes
-            && (step.is_open || step.has_passed || promised.applies == step.terms.applies)
+        step.is_open || self.terms.get(step.name) == Some(&step.terms)
     }
 }
 

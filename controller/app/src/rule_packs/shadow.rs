@@ -101,15 +101,20 @@ fn removed_steps(now: &RuleSet, then: &RuleSet) -> Vec<String> {
 /// Names each step before the wipe that could let its hosts go earlier.
 fn shortened_steps(now: &RuleSet, then: &RuleSet) -> Vec<String> {
     let any_host = Snapshot::default();
-    let before = now.step_statuses(&any_host);
+    let after = then.step_statuses(&any_host);
     let mut warnings = Vec::new();
-    for step in then.step_statuses(&any_host).iter().filter(|step| step.place == rules::BEFORE_WIPE) {
-        let Some(former) = before.iter().find(|former| former.name == step.name) else { continue };
-        let is_shorter = step.passes_after.is_some_and(|limit| former.passes_after.is_none_or(|former| limit < former));
-        if is_shorter || step.terms != former.terms {
+    for former in now.step_statuses(&any_host).iter().filter(|step| step.place == rules::BEFORE_WIPE) {
+        let is_removed = then.site_steps().all(|step| step != (former.name, former.place));
+        // A step without a status no longer waits at all.
+        let can_end_earlier = after.iter().find(|step| step.name == former.name).is_none_or(|step| {
+            let is_shorter =
+                step.passes_after.is_some_and(|limit| former.passes_after.is_none_or(|former| limit < former));
+            is_shorter || step.terms != former.terms
+        });
+        if can_end_earlier && !is_removed {
             warnings.push(format!(
                 "the step `{}` at `{}` can end earlier: hosts that wait at it now keep their disks, and are held instead",
-                step.name, step.place
+                former.name, former.place
             ));
         }
     }

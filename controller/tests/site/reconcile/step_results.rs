@@ -3,7 +3,7 @@
 use app::ops::{Caller, OpError, Role};
 use controller::Proposal;
 use proto::{
-    forge::TenantState,
+    forge::{DpuNetworkStatus, TenantState},
     site::{self, site_server::Site as _, work_report::Report},
     tenants::ListUsageRequest,
 };
@@ -13,7 +13,7 @@ use super::site_steps::{
     apply, assert_waits, edited, example, finish, label, orders, own_rules, reason, site_with, take_order,
 };
 use crate::{
-    interlocks::{reach, rent},
+    interlocks::{accept, pass, reach, rent, serving},
     support::{Desk, ManagedSite, settings},
 };
 
@@ -62,6 +62,21 @@ async fn a_refused_tenant_is_told_why_pays_nothing_and_never_gets_the_host() {
     assert_eq!(shown().await.state_details, refused.state_details);
     let usage = site.operators.list_usage(Request::new(ListUsageRequest::default())).await.unwrap().into_inner();
     assert_eq!(usage.records.iter().map(|record| record.seconds).sum::<u64>(), 0);
+}
+
+#[tokio::test]
+async fn a_host_that_its_tenant_has_got_since_a_backup_is_held_at_its_step_until_it_is_passed() {
+    let site = site_with(example("approval")).await;
+    let instance = site.create_instance(1, &site.create_vpc().await).await;
+    reason(&site).await;
+    let serving = DpuNetworkStatus { instance_id: Some(instance), ..serving(1, 9) };
+    site.report(serving).await.unwrap();
+    accept(&site).await.unwrap();
+    reason(&site).await;
+    assert_eq!(site.explain(1).await.held.unwrap().interlock, "database");
+
+    pass(&site, 1, "database").await.unwrap();
+    assert_waits(&site, "approve").await;
 }
 
 #[tokio::test]
@@ -252,12 +267,11 @@ async fn a_limit_that_is_shortened_or_added_later_erases_nothing_when_it_is_up()
 }
 
 #[tokio::test]
-async fn another_condition_or_order_erases_nothing_when_it_ends_the_step_later() {
+async fn another_condition_erases_nothing_when_it_ends_the_step_later() {
     let step = |value: &str, ending: &str| {
-        let order = if ending.contains("orders") { r#"action("site.archive");"# } else { "" };
         let timeout = if ending.contains("timeout") { format!(r#"timeout("keep", {value});"#) } else { String::new() };
         own_rules(&format!(
-            r#"{order} {timeout}
+            r#"{timeout}
             site_step("keep").at("before_wipe"){ending}.waits("Keeping").sla(days(2)).passes_at_limit();"#
         ))
     };
@@ -273,7 +287,6 @@ async fn another_condition_or_order_erases_nothing_when_it_ends_the_step_later()
         (by_alert("ok"), by_alert("other")),
         (step("days(1)", for_a_time), step("seconds(3)", for_a_time)),
         (step("days(1)", &until_label("ok")), step("days(1)", &until_label("other"))),
-        (step("days(1)", ""), step("days(1)", r#".orders("site.archive")"#)),
     ] {
         let site = released_under(before.clone()).await;
         let warnings =
@@ -291,10 +304,65 @@ async fn another_condition_or_order_erases_nothing_when_it_ends_the_step_later()
 }
 
 #[tokio::test]
+async fn an_order_that_an_edit_has_added_changed_or_restored_erases_nothing_when_it_is_done() {
+    let pause = r#"site_step("archive").at("before_wipe").waits("Archiving").sla(hours(1)).passes_at_limit();"#;
+    let with_condition = ARCHIVE.replace(".waits(", r#".passes_when(|h| "ok=1" in h.host.labels).waits("#);
+    let with_argument = ARCHIVE
+        .replace(r#"action("site.archive")"#, r#"action("site.archive", #{ to: "text" })"#)
+        .replace(r#".orders("site.archive")"#, r#".orders("site.archive", #{ to: "tape" })"#);
+    for (first, second) in [(pause, ARCHIVE), (ARCHIVE, &with_condition), (&with_argument, ARCHIVE)] {
+        let site = released_under(own_rules(first)).await;
+        apply(&site, own_rules(second)).await;
+        assert_waits(&site, "Archiving").await;
+        finish(&site, "site.archive").await;
+        apply(&site, own_rules(ARCHIVE)).await;
+        assert_waits(&site, "sitectl host pass-step host-1 archive --erase").await;
+        pass_step(&site, "archive", true).await.unwrap();
+        reach(&site, 1, "WaitingForCleanup/HostCleanup", settings).await;
+    }
+}
+
+#[tokio::test]
+async fn undoing_a_wider_condition_erases_nothing() {
+    let step = |condition: &str| {
+        own_rules(&format!(
+            r#"site_step("keep").at("before_wipe").when(|h| {condition}).waits("Keeping").sla(days(2));"#
+        ))
+    };
+    let narrow = r#"!("a=0" in h.host.labels)"#;
+    let site = released_under(step(narrow)).await;
+    apply(&site, step(r#"!("b=0" in h.host.labels && "a=0" in h.host.labels)"#)).await;
+    label(&site, "a", "0").await;
+    assert_waits(&site, "Keeping").await;
+    apply(&site, step(narrow)).await;
+    assert_waits(&site, "sitectl host pass-step host-1 keep --erase").await;
+}
+
+#[tokio::test]
+async fn a_changed_step_still_ends_at_its_limit_or_by_one_pass() {
+    let step = |rack: &str, limit: &str| {
+        own_rules(&format!(
+            r#"site_step("keep").at("before_wipe").when(|h| h.host.rack != "{rack}").waits("Keeping").sla({limit}).passes_at_limit();"#
+        ))
+    };
+    for limit in ["seconds(2)", "days(1)"] {
+        let site = released_under(step("r8", limit)).await;
+        apply(&site, step("r9", limit)).await;
+        reason(&site).await;
+        if limit == "days(1)" {
+            pass_step(&site, "keep", true).await.unwrap();
+        } else {
+            tokio::time::sleep(std::time::Duration::from_secs(2)).await;
+        }
+        reach(&site, 1, "WaitingForCleanup/HostCleanup", settings).await;
+    }
+}
+
+#[tokio::test]
 async fn undoing_an_edit_erases_nothing_although_that_has_changed_a_counter() {
-    let keeping = r#"counter("seen").kept_for_good();
+    let keeping = r#"counter("seen").kept_for_good(); site_step("fail").at("on_failure").count("seen");
         site_step("keep").at("before_wipe").when(|h| h.counter("seen") == 0).waits("Keeping").sla(days(2));"#;
-    let counting = keeping.replace("site_step", r#"site_step("count").at("before_wipe").count("seen"); site_step"#);
+    let counting = keeping.replace("on_failure", "before_wipe");
     let site = released_under(own_rules(keeping)).await;
     for rules in [&counting, keeping] {
         apply(&site, own_rules(rules)).await;

@@ -352,11 +352,7 @@ fn described(step: &Step, decl: &StepDecl) -> SiteStep {
             limit = Some(waiting.limit);
             summary.extend(waiting.lasting_condition.iter().map(|guard| format!("passes when {}", guard.text)));
             summary.push(format!("waits \"{}\"", waiting.reason));
-            for order in waiting.order.iter().flat_map(|calls| &calls.actions) {
-                let fixed = order.args.iter().map(|(name, value)| format!("{name}: {value}"));
-                let computed = waiting.order.iter().flat_map(|calls| &calls.computed).map(|one| one.describe());
-                summary.push(format!("orders {} ({})", order.name, Vec::from_iter(fixed.chain(computed)).join(", ")));
-            }
+            summary.extend(waiting.order.iter().map(|order| format!("orders {}", described_order(order))));
         }
     }
     if decl.passes_at_limit {
@@ -384,12 +380,20 @@ fn described(step: &Step, decl: &StepDecl) -> SiteStep {
     }
 }
 
+/// Returns a step's work order in words, with its arguments.
+fn described_order(order: &Calls) -> String {
+    let Some(action) = order.actions.first() else { return String::new() };
+    let fixed = action.args.iter().map(|(name, value)| format!("{name}: {value}"));
+    let computed = order.computed.iter().map(|argument| argument.describe());
+    format!("{} ({})", action.name, Vec::from_iter(fixed.chain(computed)).join(", "))
+}
+
 /// Returns what lets a host pass a step for good, beside its time limit and an operator.
 fn way_to_pass(step: &Step) -> Expr {
     let Work::Waits(waiting) = &step.work else { return Expr::Bool(false) };
-    match (&waiting.lasting_condition, step.order()) {
+    match (&waiting.lasting_condition, &waiting.order) {
         (Some(condition), _) => Expr::clone(&condition.expr),
-        (None, Some(order)) if !waiting.has_condition => Expr::Text(order.name.clone()),
+        (None, Some(order)) if !waiting.has_condition => Expr::Text(described_order(order).into()),
         (None, _) => Expr::Bool(false),
     }
 }

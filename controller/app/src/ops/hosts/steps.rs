@@ -61,7 +61,7 @@ impl Operations {
             }
             act::withdraw_work(&mut tx, &record, order, "an operator has passed its step", now).await?;
         }
-        if is_lost {
+        if erases {
             release_disks(&mut tx, &record, name, now).await?;
         }
         let entry = JournalEntry::default().stored()?;
@@ -159,7 +159,7 @@ fn harmful_lease(record: &HostRecord, rules: &RuleSet, order: &str, now: Timesta
     ))
 }
 
-/// Takes a lost step out of those that keep the host's disks.
+/// Takes a step out of those that keep the host's disks.
 async fn release_disks(tx: &mut Tx, record: &HostRecord, step: &str, now: Timestamp) -> Result<(), OpError> {
     let mut kept = KeptDisks::stored(record);
     kept.release(step);
