@@ -36,8 +36,8 @@ pub struct Cabling {
     owners: HashMap<Cable, Arc<str>>,
     /// The hosts of these names have these GUIDs.
     hosts: HashMap<Guid, Arc<str>>,
-    /// These GUIDs were last seen on these cables, as strangers to the cables' hosts.
-    strangers: HashMap<Guid, Cable>,
+    /// These GUIDs have been seen on these cables, as strangers to the cables' hosts.
+    strangers: HashMap<Guid, Vec<Cable>>,
     /// Ports have left these cables in a mix-up.
     left: HashSet<Cable>,
     /// These cables have the GUID that belongs on them, and nobody doubts it.
@@ -63,8 +63,11 @@ impl Cabling {
     pub fn learn(&mut self, name: &str, host: &HostPorts) {
         let name = Arc::from(name);
         self.owners.extend(host.known_cables().map(|cable| (cable, Arc::clone(&name))));
-        let strangers = host.ports.iter().filter_map(|port| port.place.stranger);
-        self.strangers.extend(strangers.map(|stranger| (stranger.guid, stranger.cable)));
+        for place in host.ports.iter().map(|port| &port.place) {
+            for stranger in place.stranger.iter().chain(&place.earlier_strangers) {
+                self.strangers.entry(stranger.guid).or_default().push(stranger.cable);
+            }
+        }
         self.left.extend(host.ports.iter().flat_map(|port| &port.place.left_cables));
         for port in host.ports.iter().filter(|port| port.is_own()) {
             self.hosts.insert(port.guid, Arc::clone(&name));
@@ -94,16 +97,20 @@ impl Cabling {
                 port.place.doubt = stranger.and_then(|stranger| self.displacement(port, stranger));
             }
             if port.place.is_in_doubt() {
-                if let (Some(former), Some(present)) = (port.place.stranger, stranger) {
-                    port.place.is_stranger_unsure |= former.guid != present.guid;
+                if let Some(stranger) = stranger.or(port.place.stranger.map(|former| self.follow(former))) {
+                    port.place.meet(stranger);
                 }
-                port.place.stranger = stranger.or(port.place.stranger.map(|former| self.follow(former)));
                 port.want(None, now);
             } else if port.is_own() && !self.cables.contains_key(&port.guid) {
                 self.watch_replacement(&mut port.place, stranger);
+            } else if port.is_given_up {
+                // The slot is as open as while it was in doubt.
+                match stranger {
+                    Some(stranger) => port.place.meet(stranger),
+                    None => port.place.stranger = None,
+                }
             } else {
-                port.place.stranger = stranger;
-                port.place.is_stranger_unsure = false;
+                port.place.start_over_with(stranger);
             }
         }
     }
@@ -127,7 +134,7 @@ impl Cabling {
         }
         match self.owners.get(cable) {
             Some(owner) => Some(owner),
-            None if self.left.contains(cable) && !was_there => Some("an earlier mix-up"),
+            None if self.left.contains(cable) && !was_there => Some("the other host of an earlier mix-up"),
             None => None,
         }
     }
@@ -157,11 +164,14 @@ impl Cabling {
     /// Remembers the GUID that seems to replace a port which has left the fabric. Once that GUID has been on two cables,
     /// or the cable has had two GUIDs, the fabric no longer tells which adapter is in the slot.
     fn watch_replacement(&self, place: &mut Place, stranger: Option<Stranger>) {
-        let has_moved =
-            |seen: Stranger| self.strangers.get(&seen.guid).is_some_and(|cable| *cable != self.follow(seen).cable);
-        let is_another = place.stranger.zip(stranger).is_some_and(|(former, present)| former.guid != present.guid);
-        place.is_stranger_unsure |= is_another || place.stranger.into_iter().chain(stranger).any(has_moved);
-        place.stranger = stranger.or(place.stranger);
+        let has_moved = |seen: Stranger| {
+            let present = self.follow(seen).cable;
+            self.strangers.get(&seen.guid).is_some_and(|cables| cables.iter().any(|cable| *cable != present))
+        };
+        place.is_stranger_unsure |= place.stranger.into_iter().chain(stranger).any(has_moved);
+        if let Some(stranger) = stranger {
+            place.meet(stranger);
+        }
     }
 
     /// Returns the doubt of a port that is not on the fabric while another host's is on its cable. The two may have changed

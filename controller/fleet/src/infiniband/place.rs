@@ -5,6 +5,9 @@ use std::{fmt, ops::Not};
 use serde::{Deserialize, Serialize};
 use types::infiniband::Guid;
 
+/// A tenant can show ever new GUIDs on its cable, so no more are remembered.
+const MAX_EARLIER_STRANGERS: usize = 8;
+
 /// A cable is known by the switch port that it is plugged into.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Cable {
@@ -63,6 +66,9 @@ pub struct Place {
     /// This GUID is on the port's cable. A port that is away or in doubt keeps the last one, which may be the adapter in its slot.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) stranger: Option<Stranger>,
+    /// These strangers came before it. One of them that appears on another cable may still be in this host.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) earlier_strangers: Vec<Stranger>,
     /// The stranger may not be the adapter in its slot, as when its cable has had two other GUIDs.
     #[serde(skip_serializing_if = "Not::not")]
     pub(super) is_stranger_unsure: bool,
@@ -108,8 +114,25 @@ impl Place {
     /// on another host's cable, where a tenant may have forged it.
     pub(super) fn witness(&mut self) {
         if self.foreign_cable().is_none() && self.doubt.take().is_some() {
-            self.stranger = None;
-            self.is_stranger_unsure = false;
+            self.start_over_with(None);
+        }
+    }
+
+    /// Forgets which GUIDs have been on the port's cable, except the one that is there now.
+    pub(super) fn start_over_with(&mut self, stranger: Option<Stranger>) {
+        self.stranger = stranger;
+        self.earlier_strangers.clear();
+        self.is_stranger_unsure = false;
+    }
+
+    /// Notes a GUID on the port's cable. After a second one, the fabric no longer tells which adapter is in the slot.
+    pub(super) fn meet(&mut self, stranger: Stranger) {
+        let Some(former) = self.stranger.replace(stranger).filter(|former| former.guid != stranger.guid) else {
+            return;
+        };
+        self.is_stranger_unsure = true;
+        if self.earlier_strangers.len() < MAX_EARLIER_STRANGERS && !self.earlier_strangers.contains(&former) {
+            self.earlier_strangers.push(former);
         }
     }
 

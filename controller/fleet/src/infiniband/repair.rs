@@ -60,11 +60,18 @@ impl HostPorts {
         believed.map(|(port, guid)| (port.slot.clone(), guid)).collect()
     }
 
-    /// Takes the word that the host has the adapters that are listed for it. Returns a sentence for each doubt that ends.
+    /// Takes the word that the host has the adapters that are listed for it. Returns a sentence for each doubt that ends, and
+    /// for each new GUID on its cables, which is thus no replacement.
     pub fn confirm_adapters(&mut self) -> Vec<String> {
-        let said = Vec::from_iter(self.ports.iter_mut().filter_map(confirm));
+        let mut said = Vec::from_iter(self.ports.iter_mut().filter_map(confirm));
         if !said.is_empty() {
             self.serials = AdapterSerials::default();
+        }
+        for port in self.ports.iter_mut().filter(|port| port.is_own() && !port.place.is_stranger_unsure) {
+            if let Some(Stranger { guid, cable }) = port.place.stranger {
+                port.place.is_stranger_unsure = true;
+                said.push(format!("{guid} is not in this host, so check where the cable {cable} leads"));
+            }
         }
         said
     }

@@ -268,3 +268,41 @@ fn an_absent_port_is_doubted_when_another_hosts_adapter_comes_but_not_for_one_th
         assert_eq!(rack.has_key_of(0, rack.adapters[0]), is_stored);
     }
 }
+
+/// Has the site read a fabric that has these GUIDs on these cables.
+fn survey_of(hosts: &mut [HostPorts], pairs: &[(u64, u32)]) {
+    let cable =
+        |(guid, switch_port): &(u64, u32)| CableReading { guid: *guid, switch_guid: 1, switch_port: *switch_port };
+    let reading = |port: &Port| PortReading { guid: port.guid.number(), version: port.version, ..Default::default() };
+    let ports = hosts.iter().flat_map(|host| &host.ports).filter(|port| port.is_own()).map(reading).collect();
+    let mut cabling =
+        Cabling::of(&FabricStatus { cables: pairs.iter().map(cable).collect(), ports, ..Default::default() });
+    hosts.iter().enumerate().for_each(|(at, host)| cabling.learn(&format!("host-{}", at + 1), host));
+    hosts.iter_mut().for_each(|host| cabling.locate(host, Timestamp::default()));
+}
+
+#[test]
+fn a_replacement_is_not_believed_on_a_second_cable_although_another_has_followed_it_on_the_first() {
+    let mut hosts = Rack::new(false).hosts;
+    for pairs in [&[(0xc, 1)][..], &[], &[(0xd, 1)], &[(0xd, 1), (0xc, 2)]] {
+        survey_of(&mut hosts, pairs);
+    }
+    assert!(hosts.iter().all(|host| host.strangers().is_empty()), "{hosts:?}");
+}
+
+#[test]
+fn an_answer_for_one_host_does_not_make_the_fabric_sure_of_another() {
+    let [a, b, c] = [0xa, 0xb, 0xc];
+    let mut hosts: [HostPorts; 3] = Default::default();
+    for (host, guid) in hosts.iter_mut().zip([a, b, c]) {
+        host.take_inventory(vec![port(Guid::new(guid).unwrap())]);
+    }
+    let last = [(b, 1), (a, 2), (c, 3)];
+    for pairs in [[(a, 1), (b, 2), (c, 3)], last, [(b, 1), (c, 2), (a, 3)], last] {
+        survey_of(&mut hosts, &pairs);
+    }
+    let [first, second, _] = &mut hosts;
+    first.put_in_slot(SLOT, Guid::new(b).unwrap(), "host-1", Some(second), Timestamp::default()).unwrap();
+    survey_of(&mut hosts, &last);
+    assert_eq!(hosts[1].strangers(), []);
+}

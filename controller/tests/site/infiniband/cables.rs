@@ -141,7 +141,7 @@ async fn naming_the_ports_corrects_two_wrong_answers() {
     for (port, fault) in [
         ("0002c90300000201", "SLOT=GUID"),
         ("0000:01:00.0/1=0x1234", "16 hexadecimal digits"),
-        ("0000:01:00.0/1=0002c90300000201", "add `--take-from host-2`"),
+        ("0000:01:00.0/1=0002c90300000201", " --take-from host-2`"),
         ("0000:09:00.0/1=0002c90300000901", "no such slot, only 0000:01:00.0/1, 0000:02:00.0/1"),
         ("0000:01:00.0/1=0002c90300000102", "has that GUID in 0000:02:00.0/1"),
     ] {
@@ -224,6 +224,24 @@ async fn a_replacement_that_was_on_two_cables_has_to_be_named() {
     for n in [1, 2] {
         assert!(site.accept(n, "", false).await.unwrap_err().message().contains("--port"));
     }
+    assert!(site.keys(9).await.is_empty());
+}
+
+#[tokio::test]
+async fn a_word_on_something_else_takes_no_new_guid_in() {
+    let database = Database::sqlite();
+    let (mut site, _) = Fabric::cabled(&database).await;
+    site.unplug(guid(1, 1));
+    site.plug(guid(9, 1), 0x101);
+    site.round().await;
+    assert!(site.accept(1, "", true).await.unwrap_err().message().contains("--port"));
+    site.plug(guid(1, 2), 0x999);
+    site.round().await;
+    assert!(site.accept(1, "", false).await.unwrap_err().message().contains("--moved cables"));
+
+    assert_eq!(site.accept(1, "cables", false).await.unwrap().accepted.len(), 2);
+    site.round().await;
+    assert!(site.accept(1, "", false).await.unwrap_err().message().contains("--port"));
     assert!(site.keys(9).await.is_empty());
 }
 

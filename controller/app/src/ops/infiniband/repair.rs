@@ -18,6 +18,8 @@ const GUID_DIGITS: usize = 16;
 pub(in crate::ops) enum Word {
     /// Nothing has moved between the host and another machine.
     NothingMoved,
+    /// The operator speaks only of parts that are gone for good.
+    PartsMissing,
     CablesMoved,
     AdaptersMoved,
     /// The operator has found these GUIDs in these slots. The hosts in `take_from` may lose a port that works.
@@ -30,6 +32,7 @@ pub(in crate::ops) enum Word {
 impl Word {
     pub(in crate::ops) fn parse(request: &AcceptPartsRequest) -> Result<Self, OpError> {
         let moved = match request.moved.as_str() {
+            "" if request.missing => Self::PartsMissing,
             "" => Self::NothingMoved,
             "cables" => Self::CablesMoved,
             "adapters" => Self::AdaptersMoved,
@@ -38,7 +41,7 @@ impl Word {
         if request.ports.is_empty() {
             return Ok(moved);
         }
-        if moved != Self::NothingMoved {
+        if !request.moved.is_empty() {
             return Err(invalid("ports", "cannot be given together with `moved`"));
         }
         Ok(Self::Found { ports: parse_ports(&request.ports)?, take_from: request.take_from.clone() })
@@ -81,7 +84,7 @@ pub(in crate::ops) async fn accept_ports(
             accepted = after.confirm_adapters();
             Vec::new()
         }
-        Word::NothingMoved | Word::AdaptersMoved => trusted_strangers(host, &before, word)?,
+        Word::NothingMoved | Word::PartsMissing | Word::AdaptersMoved => trusted_strangers(host, &before, word)?,
         Word::Found { ports, .. } => ports.clone(),
     };
     for (slot, guid) in found {
@@ -100,14 +103,26 @@ pub(in crate::ops) async fn accept_ports(
 fn trusted_strangers(host: &Host, ports: &HostPorts, word: &Word) -> Result<Vec<(String, Guid)>, OpError> {
     let strangers = ports.strangers_by_slot();
     let mix_up = ports.mix_up();
-    if *word == Word::NothingMoved
+    if *word != Word::AdaptersMoved
         && let Some(mix_up) = &mix_up
     {
         return Err(ask_what_moved(host, mix_up));
     }
+    // A word that can be about something else must not give a tenant's key to a new GUID.
+    let has_new_cable = ports.ports.iter().any(|port| port.place.recabling().is_some());
+    let is_ambiguous = *word == Word::PartsMissing || (*word == Word::NothingMoved && has_new_cable);
+    if is_ambiguous && let Some((_, guid)) = strangers.first() {
+        return Err(ask_what_moved(host, &format!("the new GUID {guid} is on a cable of {} too", host.name)));
+    }
     let has_conflict = ports.ports.iter().any(|port| !port.place.conflicts().is_empty());
-    let has_empty_slot = *word == Word::AdaptersMoved && ports.ports.iter().any(|port| port.taken_by.is_some());
-    if strangers.is_empty() && (has_conflict || has_empty_slot) {
+    let taken = ports.ports.iter().find_map(|port| Some((port, port.taken_by.as_ref()?)));
+    if *word == Word::NothingMoved
+        && !strangers.is_empty()
+        && let Some((port, owner)) = taken
+    {
+        return Err(ask_what_moved(host, &format!("{} is a port of {owner}", port.name())));
+    }
+    if strangers.is_empty() && (has_conflict || (*word == Word::AdaptersMoved && taken.is_some())) {
         return Err(OpError::FailedPrecondition(format!(
             "the fabric does not show which other adapter is in {}: name it with `--port SLOT=GUID`",
             host.name
@@ -138,13 +153,14 @@ async fn put_in_slot(
     }
     let owner = stored_host(tx, &owner).await?;
     let before = HostPorts::FINDING.read_or_default(&tx.host_record(&owner.id).await?)?;
-    if let Word::Found { take_from, .. } = word
-        && before.has_in_place(guid)
-        && !take_from.contains(&owner.name)
-    {
+    let may_take = matches!(word, Word::Found { take_from, .. } if take_from.contains(&owner.name));
+    if before.has_in_place(guid) && !may_take {
         return Err(OpError::FailedPrecondition(format!(
-            "{guid} is a working port of {0}, so check its digits. If it is really in {1}, add `--take-from {0}`",
-            owner.name, host.name
+            "{guid} is a working port of {0}, so check its digits. If it is really in {1}, give `--port {slot}={guid} \
+             --take-from {0}`",
+            owner.name,
+            host.name,
+            slot = types::excerpt(slot).escape_default()
         )));
     }
     let mut after = before.clone();
