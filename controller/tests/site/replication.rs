@@ -7,8 +7,10 @@ use proto::{
     forge::{self, forge_client::ForgeClient},
     site::{CreateVpcRequest, ListActsRequest, ListVpcsRequest, site_client::SiteClient},
 };
+use store::{Store, WaitPolicy};
 use testbed::real::Postgres;
 use tokio::{
+    io::{AsyncReadExt as _, AsyncWriteExt as _},
     net::{TcpListener, TcpStream},
     sync::{mpsc, watch},
     task::JoinSet,
@@ -298,4 +300,84 @@ async fn needs_postgres_an_outage_activates_no_edit_and_loses_no_login() {
     let refusal = try_command(dir, &url, "", "resume --dry-run").await.unwrap_err();
     assert!(refusal.contains("the site is not paused"), "{refusal}");
     daemon.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
+async fn needs_postgres_a_replaced_controller_stops_answering_although_its_server_runs() {
+    testbed::real::require(&[testbed::real::Part::Postgres]);
+    let dir = testbed::test_dir();
+    let [first, second] = ["a", "b"].map(|name| dir.path().join(name));
+    let primary = Postgres::start();
+    let replica = primary.start_replica();
+    let (database, follows) = address_of(&primary).await;
+    let former = start(&first, config_on(&first, &database, dir.path(), "")).await;
+
+    primary.sql("postgres", "ALTER SYSTEM RESET synchronous_standby_names");
+    primary.sql("postgres", "SELECT pg_reload_conf()");
+    replica.sql("postgres", "SELECT pg_promote()");
+    let (promoted, _follows) = address_of(&replica).await;
+    let successor = start(&second, Config { new_site: false, ..config_on(&second, &promoted, dir.path(), "") }).await;
+    let is_refused = async || is_told_quarantine(&former.url()).await == Err(Code::Unavailable);
+    eventually("polls to be refused", is_refused).await;
+    // The former controller tries to lead again meanwhile.
+    for _ in 0..6 {
+        sleep(Duration::from_millis(500)).await;
+        assert!(is_refused().await && is_told_quarantine(&successor.url()).await.is_ok());
+    }
+
+    follows.send(replica.url()).unwrap();
+    successor.stop().await;
+    eventually("polls to be answered", async || is_told_quarantine(&former.url()).await.is_ok()).await;
+    former.stop().await;
+}
+
+/// Answers each client as PgBouncer 1.18 does while its server is down, and tells of each.
+async fn refuse_as_pooler(listener: TcpListener, refused: mpsc::UnboundedSender<()>) -> std::io::Result<()> {
+    const ASKS_FOR_TLS: u32 = 8;
+    const FIELDS: &[u8] = b"SFATAL\0C08P01\0Mserver login has been failing, try again later\0\0";
+    loop {
+        let (mut client, _) = listener.accept().await?;
+        let mut length = client.read_u32().await?;
+        if length == ASKS_FOR_TLS {
+            client.read_u32().await?;
+            client.write_all(b"N").await?;
+            length = client.read_u32().await?;
+        }
+        client.read_exact(&mut vec![0; length as usize - 4]).await?;
+        let length = u32::try_from(FIELDS.len() + 4).unwrap().to_be_bytes();
+        client.write_all(&[b"E", &length[..], FIELDS].concat()).await?;
+        refused.send(()).unwrap();
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
+async fn needs_postgres_a_standby_waits_through_any_error_once_it_has_reached_its_database() {
+    testbed::real::require(&[testbed::real::Part::Postgres]);
+    let primary = Postgres::start();
+    let (database, follows) = address_of(&primary).await;
+    let leading = Store::claim_lead(&database, None, WaitPolicy::UntilStopped).await.unwrap();
+    let standby = tokio::spawn(async move { Store::claim_lead(&database, None, WaitPolicy::Standby).await.map(drop) });
+    // An attempt is over when the one after it has begun.
+    for _ in 0..3 {
+        tokio::task::block_in_place(|| primary.sql("postgres", AWAIT_SECOND_CONTROLLER));
+        sleep(Duration::from_millis(300)).await;
+    }
+
+    let pooler = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    follows.send(pooler.local_addr().unwrap().to_string()).unwrap();
+    let (refused, mut refusals) = mpsc::unbounded_channel();
+    tokio::spawn(refuse_as_pooler(pooler, refused));
+    let mut count = 0;
+    eventually("several refusals", async || {
+        assert!(!standby.is_finished());
+        count += std::iter::from_fn(|| refusals.try_recv().ok()).count();
+        count >= 8
+    })
+    .await;
+
+    follows.send(primary.url()).unwrap();
+    drop(leading);
+    standby.await.unwrap().unwrap();
 }

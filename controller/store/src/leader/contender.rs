@@ -17,6 +17,8 @@ pub struct Contender {
 #[derive(Debug, Default)]
 struct Memory {
     was_replaced: bool,
+    /// The login file has shown that another controller has taken over.
+    has_successor: bool,
     /// The logins of its last term.
     logins: Option<Arc<Credentials>>,
 }
@@ -37,7 +39,17 @@ impl Contender {
 
     /// Notes that the controller has led with this store, and leads no more.
     pub fn end_term(&self, store: &Store) {
-        *self.memory() = Memory { was_replaced: false, logins: Some(Arc::clone(&store.credentials)) };
+        let mut memory = self.memory();
+        memory.was_replaced = false;
+        memory.logins = Some(Arc::clone(&store.credentials));
+    }
+
+    pub(super) fn has_successor(&self) -> bool {
+        self.memory().has_successor
+    }
+
+    pub(super) fn set_has_successor(&self, has_successor: bool) {
+        self.memory().has_successor = has_successor;
     }
 
     /// Returns a name for a new session. PostgreSQL keeps 63 bytes of it.

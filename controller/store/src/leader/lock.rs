@@ -13,7 +13,7 @@ use fleet::config::without_passwords;
 use sqlx::any::AnyConnectOptions;
 use tokio::task::JoinSet;
 
-use super::{contender::Contender, follower::Follower};
+use super::{contender::Contender, follower::Follower, succession::Succession};
 use crate::{
     error::{Result, StoreError},
     logins::LoginFence,
@@ -27,6 +27,8 @@ use crate::{
 pub struct LeaderLock {
     held: LockHandle,
     lead: LeaderLease,
+    /// Only a controller on a server, with a login file, has this.
+    succession: Option<Succession>,
 }
 
 #[derive(Debug)]
@@ -144,6 +146,7 @@ impl LeadClaim {
         let held = match (session, store.file()) {
             (Some(held), _) => {
                 if let LockHandle::Session { id, .. } = &held {
+                    store.refuse_former_primary(&contender).await?;
                     fence = login_file.as_deref().map(|file| mark_login_file(file, &store)).transpose()?;
                     store.begin_term(id, &contender).await?;
                 }
@@ -152,6 +155,7 @@ impl LeadClaim {
             (None, Some(path)) => LockHandle::File { _lock: lock_file(&path, Instant::now(), store.shown()).await? },
             (None, None) => LockHandle::InMemory,
         };
+        let succession = fence.as_ref().map(|fence| Succession::watch(fence, &contender));
         // Only now: until then, the former leader could change them.
         let mut store = store.with_logins(login_file, fence)?;
         if store.credentials.path().is_none()
@@ -169,7 +173,7 @@ impl LeadClaim {
             store.clear_cache();
         }
         store.tie_logins(noted).await?;
-        Ok((store, LeaderLock { held, lead }))
+        Ok((store, LeaderLock { held, lead, succession }))
     }
 }
 
@@ -194,7 +198,7 @@ impl Store {
         if let LockHandle::Session { id, .. } = &held {
             store.begin_term(id, &contender).await?;
         }
-        Ok((store, LeaderLock { held, lead }))
+        Ok((store, LeaderLock { held, lead, succession: None }))
     }
 
     /// What this process knows of its lead.
@@ -230,9 +234,13 @@ async fn wait_for_session(
 ) -> Result<LockHandle> {
     let started = Instant::now();
     let mut said = String::new();
+    // Settings that have worked once are right, so a later error is the server's or its proxy's, whatever its code.
+    let mut has_reached_server = false;
     loop {
         let checked = Instant::now();
-        match (try_to_lock(server, contender).await, patience) {
+        let attempt = try_to_lock(server, contender).await;
+        has_reached_server |= attempt.is_ok();
+        match (attempt, patience) {
             (Ok(Attempt::Held(session)), _) => return Ok(LockHandle::watching(session, checked, lead)),
             (Ok(Attempt::HeldBy(_)), WaitPolicy::Standby) => said.clear(),
             (Ok(Attempt::HeldBy(_)), WaitPolicy::UntilStopped) => {
@@ -240,7 +248,7 @@ async fn wait_for_session(
                     return Err(StoreError::taken("database, by another controller:", without_passwords(url)));
                 }
             }
-            (Err(fault), WaitPolicy::Standby) if fault.retryable() => {
+            (Err(fault), WaitPolicy::Standby) if has_reached_server || fault.retryable() => {
                 let fault = fault.to_string();
                 if fault != said {
                     tracing::warn!(fault, "this controller waits for the database");
@@ -289,12 +297,17 @@ impl LockHandle {
 
 impl LeaderLock {
     /// Waits until the lock may be lost, and returns why: its session has ended, e.g. because the database restarted,
-    /// or does not respond. That session is dropped. Never returns for locks that only end with the process.
+    /// or does not respond, or another controller has taken the login file over. That session is dropped. Never returns for locks that only end with the process.
     pub async fn lost(&mut self) -> StoreError {
         let LockHandle::Session { watch, .. } = &mut self.held else { return std::future::pending().await };
-        let fault = match watch.join_next().await {
-            Some(Ok(fault)) => fault,
-            ended => lock_fault(&format!("the task that checks it has ended: {ended:?}")),
+        let fault = tokio::select! {
+            ended = watch.join_next() => match ended {
+                Some(Ok(fault)) => fault,
+                ended => lock_fault(&format!("the task that checks it has ended: {ended:?}")),
+            },
+            () = Succession::until_succeeded(self.succession.as_ref()) => {
+                lock_fault("another controller has taken the login file over")
+            }
         };
         self.lead.end();
         self.held = LockHandle::Lost;

@@ -4,6 +4,7 @@ mod contender;
 mod follower;
 mod lock;
 mod login_generation;
+mod succession;
 mod term;
 
 pub use contender::Contender;

@@ -11,7 +11,7 @@ use crate::{
 };
 
 /// Site note with the term of the controller that leads.
-const TERM: &str = "leader";
+pub(super) const TERM: &str = "leader";
 
 impl Store {
     /// Waits for an answer on a writer's connection, unless it is lost.

@@ -38,6 +38,18 @@ impl LoginFence {
         Ok(Self { mark, former })
     }
 
+    pub(crate) fn path(&self) -> &Path {
+        &self.mark
+    }
+
+    /// True if a mark is gone, and another one is there. One that somebody has merely removed shows no successor.
+    pub(crate) fn is_replaced(mark: &Path) -> bool {
+        let is_gone = File::open(mark).is_err_and(|error| error.kind() == io::ErrorKind::NotFound);
+        let others = || fs::read_dir(mark.parent()?).ok();
+        let is_other_mark = |entry: fs::DirEntry| entry.path().with_extension("") != mark;
+        is_gone && others().is_some_and(|entries| entries.flatten().any(is_other_mark))
+    }
+
     /// Takes the right away from all predecessors.
     pub(crate) fn shut_out_former(&mut self) -> io::Result<()> {
         // The mark first, or its owner could begin another draft.
