@@ -50,6 +50,20 @@ tests:
     exp_samples:
     - {labels: '{alertname="DatabaseDiskLow",instance="a"}', value: 1}
     - {labels: '{alertname="DatabaseGrowsWithoutRetention",instance="b"}', value: 1}
+- name: a site warns if its last backup is old, or if it has none
+  interval: 1m
+  input_series:
+  - {series: 'site_controller_database_size_bytes{instance="fresh"}', values: 1000x70}
+  - {series: 'site_controller_backup_age_seconds{instance="fresh"}', values: 3600x70}
+  - {series: 'site_controller_database_size_bytes{instance="old"}', values: 1000x70}
+  - {series: 'site_controller_backup_age_seconds{instance="old"}', values: 100000x70}
+  - {series: 'site_controller_database_size_bytes{instance="none"}', values: 1000x70}
+  promql_expr_test:
+  - expr: count by (instance) (ALERTS{alertstate="firing",alertname="NoRecentBackup"})
+    eval_time: 70m
+    exp_samples:
+    - {labels: '{instance="old"}', value: 1}
+    - {labels: '{instance="none"}', value: 1}
 - name: a host that stays in a circle pages
   interval: 1m
   input_series:

@@ -41,6 +41,14 @@ groups:
       runbook_url: file:///usr/share/doc/site-controller/docs/alerts.md#databasegrowswithoutretention
       summary: The database has more than 1 GiB, and keeps all records
       description: Choose how long records are kept, with `sitectl retention update`.
+  - alert: NoRecentBackup
+    expr: site_controller_database_size_bytes unless site_controller_backup_age_seconds < 26 * 3600
+    for: 1h
+    labels: {severity: warning}
+    annotations:
+      runbook_url: file:///usr/share/doc/site-controller/docs/alerts.md#norecentbackup
+      summary: The site has had no backup for more than a day
+      description: A lost database could not be restored as it is today. See `sitectl driver list`.
   - alert: SitePaused
     expr: site_controller_site_paused == 1
     for: 10m

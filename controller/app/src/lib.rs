@@ -10,6 +10,7 @@
 //! sensors                 reads the health of hosts' parts from their BMCs
 //! updates                 offers firmware updates to hosts
 //! bundle_reload           reads the bundles of measured boot again when the site file changes
+//! backup_driver           backs an SQLite database up on a schedule
 //! consoles                opens and records serial consoles
 //! site                    the wiring of all this
 //! explore                 finds the BMCs of expected hosts, and pairs DPUs with their hosts
@@ -42,6 +43,7 @@
 //! ```
 
 pub mod act;
+mod backup_driver;
 mod bmc_identity;
 mod bmc_keys;
 pub mod boot;

@@ -155,7 +155,7 @@ pub(crate) async fn run_backup(
     let copied =
         if args.external { back_up_logins(&config, &directory).await } else { back_up(&config, &directory).await };
     let backup = Backup { copied: copied.map_err(refused)?, also_keep: also_keep(&config, &file) };
-    format.answer(&backup, |Backup { copied: Copied { hosts, logins, .. }, also_keep }| {
+    format.answer(&backup, |Backup { copied: Copied { hosts, logins, warning, .. }, also_keep }| {
         let what = match (args.external, logins) {
             (true, true) => "the passwords of BMCs: keep it secret".to_owned(),
             (true, false) => "nothing: there are no credentials".to_owned(),
@@ -164,7 +164,8 @@ pub(crate) async fn run_backup(
             }
             (false, false) => format!("the database with {hosts} hosts"),
         };
-        format!("{} has {what}\n{}", directory.display(), describe(also_keep))
+        let warning = warning.as_ref().map(|warning| format!("warning: {warning}\n")).unwrap_or_default();
+        format!("{} has {what}\n{warning}{}", directory.display(), describe(also_keep))
     })
 }
 

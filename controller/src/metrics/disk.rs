@@ -1,4 +1,4 @@
-//! The metrics of the database's size and of its disk. What is not known has no series.
+//! The metrics of the database's size, its disk and its backups. What is not known has no series.
 
 use app::retention::GrowthWatch;
 use prometheus_client::{metrics::gauge::ConstGauge, registry::Registry};
@@ -10,6 +10,9 @@ pub(super) fn register(registry: &mut Registry, store: &Store, growth: &GrowthWa
     if let Some(growth) = growth.last() {
         gauge("database_size_bytes", "Size of the database, measured every hour", growth.database_bytes);
         gauge("retention_set", "1 if the site has chosen how long it keeps records", growth.has_retention.into());
+    }
+    if let Some(age) = store.backup_age() {
+        gauge("backup_age_seconds", "Age of the last good backup, also of one made by hand", age.as_secs());
     }
     let disk = store.disk();
     if let Some(free) = disk.free_bytes() {

@@ -23,7 +23,9 @@ mod sql;
 mod tables;
 mod writer;
 
-pub use admin::{BackupError, Copied, Inspected, back_up, back_up_logins, restore, restore_external, restore_logins};
+pub use admin::{
+    BackupError, Copied, Inspected, back_up, back_up_if_due, back_up_logins, restore, restore_external, restore_logins,
+};
 pub use dirty_hosts::DirtyHosts;
 pub use error::{Result, StoreError};
 pub use leader::{Contender, LeadClaim, LeaderLock, WaitPolicy, check_login_file, login_file_of};

@@ -38,6 +38,7 @@ mod reconcile;
 mod replication;
 mod right_machine;
 mod rollouts;
+mod scheduled_backups;
 mod secrets;
 mod sitectl;
 mod standby;

@@ -6,6 +6,7 @@ use bmc::BmcClient;
 use fleet::Config;
 
 use crate::{
+    backup_driver::Backups,
     bundle_reload::BundleReload,
     claim_watch::ClaimWatch,
     consoles::Consoles,
@@ -79,6 +80,9 @@ impl<'a> SiteDrivers<'a> {
         ];
         if store.file().is_some() {
             drivers.push(Box::new(Checkpoint::new(store.clone())));
+            if config.backups.enabled {
+                drivers.push(Box::new(Backups { store: store.clone(), config: config.clone() }));
+            }
         }
         if let Some(log) = decisions {
             drivers.push(Box::new(DecisionWriter(log)));

@@ -1,5 +1,6 @@
 //! The daemon's configuration: a TOML file, parsed and checked as a whole before anything starts.
 
+mod backups;
 mod boot;
 mod command;
 mod consoles;
@@ -34,6 +35,7 @@ use self::error::{MAX_BYTES, read_fault};
 
 use crate::network::Claim;
 
+pub use backups::BackupSettings;
 pub use boot::{Boot, ServerUrl};
 pub use command::{CommandFault, password_from};
 pub use consoles::ConsoleSettings;
@@ -173,6 +175,9 @@ pub struct Config {
     /// How many decisions are kept for `sitectl rules replay`.
     #[serde(default)]
     pub replay: ReplayLimits,
+    /// The backups that the controller makes by itself.
+    #[serde(default)]
+    pub backups: BackupSettings,
     /// Instances.
     #[serde(default)]
     pub instances: Instances,
@@ -237,6 +242,7 @@ impl Default for Config {
             sensors: SensorSettings::default(),
             wipe: WipeSettings::default(),
             replay: ReplayLimits::default(),
+            backups: BackupSettings::default(),
             instances: Instances::default(),
             tenants: TenantSettings::default(),
             site: rules::Site::default(),
@@ -292,6 +298,7 @@ impl Config {
             &mut config.bmc.vendor_tables,
             &mut config.bmc.dpu_platform_certificate,
             &mut config.firmware.catalogue,
+            &mut config.backups.directory,
         ];
         for file in files.into_iter().filter_map(Option::as_mut) {
             *file = base.join(&*file);
@@ -378,6 +385,7 @@ impl Config {
             .or_else(|| config.oidc.as_ref()?.fault())
             .or_else(|| config.sensors.fault())
             .or_else(|| config.consoles.fault())
+            .or_else(|| config.backups.fault())
             .or_else(|| firmware_updates::rule_fault(&config.rule_timeouts, &config.rule_limits))
         {
             return Err(wrong(fault));

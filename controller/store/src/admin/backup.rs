@@ -17,6 +17,7 @@ use super::{
     },
     backup_logins::{Merge, copy_checked},
     first_release,
+    last_backup::note_backup,
 };
 use crate::{
     leader::lost_since,
@@ -24,22 +25,34 @@ use crate::{
     writer::Store,
 };
 
-/// Copies the site as it is at one moment into a new directory, which exists only once it is complete.
+/// Copies the site as it is at one moment into a new directory, which exists only once it is complete and verified.
 ///
 /// # Errors
 /// If the directory exists, the database is not an SQLite file or cannot be copied, or the login file is damaged or lacks
 /// passwords that were changed.
 pub async fn back_up(config: &Config, directory: &Path) -> Result<Copied, BackupError> {
-    let (database, logins) = files_of(config)?;
+    let (database, login_file) = files_of(config)?;
     site_in(&url(&database)).await?;
     let backup = NewBackup::begin(directory)?;
     let copy = backup.partial.join(DATABASE);
     snapshot(&database, &copy).await?;
+    verify(&copy).await?;
     let site = site_in(&url(&copy)).await?;
     // After the database: logins are written before their rows, so no row is without its login.
-    let logins = copy_checked(&logins, site.login_generation, &backup.partial.join(LOGINS))?;
+    let logins = copy_checked(&login_file, site.login_generation, &backup.partial.join(LOGINS))?;
     backup.finish()?;
-    Ok(Copied { hosts: site.hosts, logins, ..Copied::default() })
+    Ok(Copied { hosts: site.hosts, logins, warning: note_backup(&login_file), ..Copied::default() })
+}
+
+/// Reads every page of a copy, and compares its tables with their indexes.
+async fn verify(copy: &Path) -> Result<(), BackupError> {
+    let mut connection = AnyConnection::connect(&format!("{}?mode=ro", url(copy))).await.map_err(at(copy))?;
+    let verdict = sqlx::query_scalar::<_, String>("PRAGMA integrity_check(1)").fetch_one(&mut connection).await;
+    connection.close().await.map_err(at(copy))?;
+    match verdict.map_err(at(copy))?.as_str() {
+        "ok" => Ok(()),
+        damage => Err(at(copy)(format!("the copy is damaged: {damage}"))),
+    }
 }
 
 /// Replaces the database with that of a backup, in which the site is paused. The former one is kept beside it. The
@@ -91,7 +104,7 @@ pub async fn restore(config: &Config, directory: &Path, who: &str, reason: &str)
 }
 
 /// The files of the database and of the logins.
-fn files_of(config: &Config) -> Result<(PathBuf, PathBuf), BackupError> {
+pub(super) fn files_of(config: &Config) -> Result<(PathBuf, PathBuf), BackupError> {
     let path = config.database.strip_prefix("sqlite:").filter(|path| *path != ":memory:");
     let path = Path::new(path.ok_or_else(|| BackupError::NoFile(without_passwords(&config.database)))?);
     Ok((path.to_owned(), config.bmc.login_file.clone().unwrap_or_else(|| path.with_added_extension("logins"))))

@@ -18,6 +18,8 @@ use crate::{
 };
 
 pub(crate) const LOGINS: &str = "bmc-logins.json";
+/// This follows the name of a backup while it is written.
+pub(super) const PARTIAL: &str = ".partial-";
 
 /// Why a backup cannot be made or restored.
 #[derive(Debug, thiserror::Error)]
@@ -64,7 +66,7 @@ pub struct Copied {
     pub former: Option<PathBuf>,
     /// Where the login file is that a restore has replaced.
     pub former_logins: Option<PathBuf>,
-    /// Says which passwords a restore could not bring back.
+    /// Says which passwords a restore could not bring back, or that a backup could not be noted.
     pub warning: Option<String>,
 }
 
@@ -81,7 +83,7 @@ impl NewBackup {
         if directory.exists() {
             return Err(BackupError::Exists(directory));
         }
-        let partial = with_ending(&directory, &format!(".partial-{}", std::process::id()));
+        let partial = with_ending(&directory, &format!("{PARTIAL}{}", std::process::id()));
         fs::DirBuilder::new().mode(0o700).create(&partial).map_err(at(&directory))?;
         Ok(Self { partial, directory })
     }

@@ -9,7 +9,10 @@ use std::{
 use fleet::Config;
 use types::Timestamp;
 
-use super::backup_files::{BackupError, Copied, LOGINS, NewBackup, at, directory_of, mark, site_in};
+use super::{
+    backup_files::{BackupError, Copied, LOGINS, NewBackup, at, directory_of, mark, site_in},
+    last_backup::note_backup,
+};
 use crate::{
     leader::{check_login_file, generation_of, login_file_of},
     logins::{Logins, if_found, merge, parse, text_of, write_private},
@@ -29,7 +32,7 @@ pub async fn back_up_logins(config: &Config, directory: &Path) -> Result<Copied,
         write_private(&copy, b"{}\n").map_err(at(&copy))?;
     }
     backup.finish()?;
-    Ok(Copied { hosts: site.hosts, logins, ..Copied::default() })
+    Ok(Copied { hosts: site.hosts, logins, warning: note_backup(&file), ..Copied::default() })
 }
 
 /// Merges the logins of a backup, or of a copy of the login file, into the login file. The site is not paused.
