@@ -90,8 +90,13 @@ async fn metrics_tell_hosts_calls_and_rules() {
         for name in names {
             let name = ["_total", "_bucket"].iter().find_map(|end| name.strip_suffix(end)).unwrap_or(name);
             // There are none of these now, so their metrics are absent.
-            let absent =
-                ["hosts_above_sla", "hosts_above_sla_suppressed", "work_orders_open", "certificate_expires_in_seconds"];
+            let absent = [
+                "hosts_above_sla",
+                "hosts_above_sla_suppressed",
+                "work_orders_open",
+                "certificate_expires_in_seconds",
+                "backup_age_seconds",
+            ];
             let short = name.trim_start_matches("site_controller_");
             // This site has neither management DHCP nor InfiniBand, and reads neither sensors nor firmware.
             let unused = ["management_dhcp_", "sensors_", "hosts_with_hardware_fault", "firmware_", "infiniband_"];
