@@ -261,6 +261,7 @@ async fn database(config: &Config, file: Option<&SiteInput>) -> Result<Option<In
     }
     config.bmc.login_file.as_deref().map(has_directory).transpose()?;
     let (inspected, url) = (Store::inspect(&config.database).await?, without_passwords(&config.database));
+    Store::check_primary(&config.database).await?;
     match &inspected {
         Some(inspected) if inspected.hosts > 0 && config.new_site => Err(NewSiteError::NotNew(url).into()),
         None if new_site::has_hosts(file) && !config.new_site => Err(NewSiteError::NotSaid(url).into()),

@@ -38,6 +38,20 @@ pub(crate) fn refuse_missing(url: &str, file: Option<&SiteInput>, new_site: bool
     if is_there || new_site || !has_hosts(file) { Ok(()) } else { Err(NewSiteError::NotSaid(url.to_owned())) }
 }
 
+/// Refuses a server's database without tables before they are created. They would be in the way of `pg_restore`.
+pub(crate) async fn refuse_empty_server(
+    url: &str,
+    file: Option<&SiteInput>,
+    new_site: bool,
+) -> Result<(), NewSiteError> {
+    let needs_hosts = url.starts_with("postgres") && !new_site && has_hosts(file);
+    // Opening the database reports any error of it.
+    if needs_hosts && matches!(Store::inspect(url).await, Ok(None)) {
+        return Err(NewSiteError::NotSaid(fleet::config::without_passwords(url)));
+    }
+    Ok(())
+}
+
 /// Refuses a database that never had hosts if the file has some, unless `new_site`; and `new_site` if it had some.
 pub(crate) async fn check(store: &Store, file: Option<&SiteInput>, new_site: bool) -> Result<(), NewSiteError> {
     let known = store.read().await?.has_had_hosts().await?;

@@ -118,6 +118,7 @@ async fn take_database(
     files: &LoadedFiles,
 ) -> Result<(Store, LeaderLock), ServeError> {
     let claim = claim(config, contender).await?;
+    new_site::refuse_empty_server(&config.database, files.site_file.as_deref(), config.new_site).await?;
     Box::pin(upgrade::prepare(config, files.site_file.as_deref())).await?;
     Box::pin(open_database(config, claim)).await
 }

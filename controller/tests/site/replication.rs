@@ -125,6 +125,23 @@ async fn needs_postgres_lists_come_from_the_replica_while_it_is_there() {
     daemon.stop().await;
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
+async fn needs_postgres_a_replica_fails_the_check_and_a_refused_start_leaves_an_empty_database_empty() {
+    testbed::real::require(&[testbed::real::Part::Postgres]);
+    let dir = testbed::test_dir();
+    let dir = dir.path();
+    let primary = Postgres::start();
+    let replica = primary.start_replica();
+    let checked = controller::check_config(&config_on(dir, &format!("{}/postgres", replica.url()), dir, "")).await;
+    assert!(format!("{checked:?}").contains("the server is a replica"), "{checked:?}");
+
+    let empty = format!("{}/postgres", primary.url());
+    let said = crate::support::refused(Config { new_site: false, ..config_on(dir, &empty, dir, "") }).await;
+    assert!(said.contains("has no host and never had one"), "{said}");
+    assert!(Store::inspect(&empty).await.unwrap().is_none());
+}
+
 /// Returns the settings of a controller that shares `logins` with the site's others.
 fn config_on(dir: &Path, database: &str, logins: &Path, more: &str) -> Config {
     fs::create_dir_all(dir).unwrap();

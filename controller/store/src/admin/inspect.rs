@@ -6,9 +6,9 @@ use fleet::config::without_passwords;
 use sqlx::{AnyConnection, Connection as _};
 
 use crate::{
-    error::{Result, StoreError},
+    error::{Result, StoreError, failed},
     leader::Unreadable,
-    sql::{MIGRATOR, Row},
+    sql::{MIGRATOR, Row, check_one_host, check_writable},
     tables::StoredPack,
     writer::Store,
 };
@@ -45,7 +45,7 @@ impl Store {
                 Err(error) => return Err(refused(error.to_string())),
                 Ok(_) => format!("{url}?mode=ro"),
             },
-            Some(("postgres" | "postgresql", _)) => url.to_owned(),
+            Some(("postgres" | "postgresql", _)) => check_one_host(url).map(|()| url.to_owned())?,
             _ => return Err(refused("expected sqlite:PATH or postgres://USER@HOST/DATABASE".to_owned())),
         };
         let mut connection = AnyConnection::connect(&read_only).await.map_err(|error| refused(error.to_string()))?;
@@ -53,6 +53,20 @@ impl Store {
         // Nothing was written.
         let _ = connection.close().await;
         found.map_err(|error| refused(error.to_string()))
+    }
+
+    /// Checks that a server's database takes writes.
+    ///
+    /// # Errors
+    /// If it is a replica or read-only, or cannot be reached.
+    pub async fn check_primary(url: &str) -> Result<()> {
+        if !url.starts_with("postgres") {
+            return Ok(());
+        }
+        sqlx::any::install_default_drivers();
+        let checked = async { check_writable(&mut AnyConnection::connect(url).await?).await };
+        let refused = |error: StoreError| StoreError::Open { url: without_passwords(url), fault: error.to_string() };
+        checked.await.map_err(failed("connecting")).map_err(refused)
     }
 }
 

@@ -17,7 +17,7 @@ use super::{contender::Contender, follower::Follower, succession::Succession};
 use crate::{
     error::{Result, StoreError},
     logins::LoginFence,
-    sql::{Attempt, Session, SessionId},
+    sql::{Attempt, Session, SessionId, check_one_host},
     writer::{LeaderLease, Store},
 };
 
@@ -220,6 +220,7 @@ fn server_of(url: &str) -> Result<Option<AnyConnectOptions>> {
     if !url.starts_with("postgres") {
         return Ok(None);
     }
+    check_one_host(url)?;
     let fault = |error: sqlx::Error| StoreError::Open { url: without_passwords(url), fault: error.to_string() };
     url.parse().map(Some).map_err(fault)
 }

@@ -44,7 +44,9 @@ impl Store {
         // Its wait for the writers' lock may have been long enough for another controller to begin.
         let holder = self.answer(doing, SessionId::of_holder(&mut begun).map_err(carried).boxed()).await?;
         if holder.as_ref() != Some(session) {
-            return Err(StoreError::Unavailable { doing, fault: "another session has the lock".to_owned() });
+            let fault = "another session has the lock: that is another controller, or a connection pooler such as \
+                         PgBouncer is not in session mode";
+            return Err(StoreError::Unavailable { doing, fault: fault.to_owned() });
         }
         Ok(begun)
     }

@@ -35,6 +35,17 @@ pub(crate) fn primary_pool(connections: u32) -> AnyPoolOptions {
     })
 }
 
+/// Refuses a URL with a list of hosts, which the driver would take for one wrong name or port.
+pub(crate) fn check_one_host(url: &str) -> Result<(), StoreError> {
+    let without_query = url.split('?').next().unwrap_or_default();
+    let from_host = without_query.rsplit_once('@').or_else(|| without_query.split_once("://")).unwrap_or_default().1;
+    if !from_host.split('/').next().unwrap_or_default().contains(',') {
+        return Ok(());
+    }
+    let fault = "only one host is supported: give a name or a proxy that leads to the primary".to_owned();
+    Err(StoreError::Open { url: fleet::config::without_passwords(url), fault })
+}
+
 /// Refuses a replica, and a server or a user that is read-only by its settings.
 pub(crate) async fn check_writable(connection: &mut AnyConnection) -> Result<(), sqlx::Error> {
     let writable = sqlx::query("SELECT 1 WHERE current_setting('transaction_read_only') = 'off'");
@@ -107,4 +118,21 @@ pub(crate) async fn set_up_sqlite(connection: &mut AnyConnection) -> Result<(), 
         sqlx::query(pragma).execute(&mut *connection).await?;
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::check_one_host;
+
+    #[test]
+    fn only_a_list_of_hosts_is_refused_for_its_comma() {
+        for url in ["postgres://a,b/site", "postgres://site:secret@a:5432,b:5432/site?target_session_attrs=read-write"]
+        {
+            let refusal = check_one_host(url).unwrap_err().to_string();
+            assert!(refusal.contains("only one host") && !refusal.contains("secret"), "{refusal}");
+        }
+        for url in ["postgres://site:a,b@db/site", "postgres://db/a,b", "postgres://db/site?options=a,b"] {
+            check_one_host(url).unwrap();
+        }
+    }
 }

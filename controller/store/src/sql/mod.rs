@@ -15,7 +15,7 @@ mod transaction;
 
 pub(crate) use batch::{BatchRow, BatchStatement};
 pub(crate) use connections::{
-    TIMEOUT, check_writable, is_file_reusable, postgres_pool, primary_pool, set_up_sqlite, sqlite_pool,
+    TIMEOUT, check_one_host, check_writable, is_file_reusable, postgres_pool, primary_pool, set_up_sqlite, sqlite_pool,
 };
 pub use counted::DatabaseLoad;
 pub(crate) use file::{DatabaseFile, ENDINGS, keep_private, with_ending};
