@@ -9,11 +9,10 @@ use axum::{
     Router,
     body::Body,
     extract::{Request, State},
-    http::StatusCode,
+    http::{StatusCode, header::ACCEPT_ENCODING},
     response::{IntoResponse as _, Redirect, Response},
     routing::get,
 };
-use tower::ServiceExt as _;
 use tower_http::services::ServeDir;
 
 /// The book's first page has this address.
@@ -59,18 +58,23 @@ fn router_of(directory: &Path) -> Router {
         .with_state(ServeDir::new(directory).append_index_html_on_directories(false))
 }
 
-async fn file(State(files): State<ServeDir>, mut request: Request) -> Response {
+async fn file(State(mut files): State<ServeDir>, mut request: Request) -> Response {
     let Some(Ok(within_book)) = request.uri().path().strip_prefix("/docs").map(str::parse) else {
         return StatusCode::NOT_FOUND.into_response();
     };
     *request.uri_mut() = within_book;
-    let Ok(response) = files.oneshot(request).await;
+    // The book has no compressed files, and with `identity` the library looks for another name than the requested one.
+    request.headers_mut().remove(ACCEPT_ENCODING);
+    // A name that the file system refuses, as for its length, is no file of the book either.
+    let Ok(response) = files.try_call(request).await else { return StatusCode::NOT_FOUND.into_response() };
     (HEADERS, response.map(Body::new)).into_response()
 }
 
 #[cfg(test)]
 mod tests {
     use std::fs;
+
+    use tower::ServiceExt as _;
 
     use super::*;
 
@@ -94,8 +98,11 @@ mod tests {
             ("/docs/reference", 404),
             ("/docs/../outside", 404),
             ("/docs/%2e%2e%2foutside", 404),
+            ("/docs/..x", 404),
+            ("/docs/index.html.x", 404),
+            (&format!("/docs/{}", "x".repeat(5_000)), 404),
         ] {
-            let request = Request::builder().uri(path).body(Body::empty()).unwrap();
+            let request = Request::builder().uri(path).header(ACCEPT_ENCODING, "identity").body(Body::empty()).unwrap();
             assert_eq!(router.clone().oneshot(request).await.unwrap().status(), status, "{path}");
         }
     }
