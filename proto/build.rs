@@ -87,6 +87,7 @@ fn main() -> Result<(), Box<dyn Error>> {
         .field_attribute("outside_losses", "#[serde(skip_serializing_if = \"Vec::is_empty\")]")
         .field_attribute("accept_effects", "#[serde(skip_serializing_if = \"Vec::is_empty\")]")
         .field_attribute("forge.DpuHoldings.filters", "#[serde(skip_serializing_if = \"Option::is_none\")]")
+        .field_attribute("forge.DpuHoldings.config", "#[serde(skip)]")
         .field_attribute("has_crashed_on_probation", "#[serde(skip_serializing_if = \"std::ops::Not::not\")]")
         .field_attribute("unknown_fields", "#[serde(skip)]")
         .field_attribute("site.WorkArgument.value", "#[serde(flatten)]")

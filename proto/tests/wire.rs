@@ -61,6 +61,7 @@ const HOLDINGS: &[&str] = &[
     "field forge.DpuHoldings 8 unchanged_since string implicit",
     "field forge.DpuHoldings 9 public_addresses string repeated",
     "field forge.DpuHoldings 10 filters forge.DpuFilters optional",
+    "field forge.DpuHoldings 11 config bytes implicit",
     "message forge.DpuFilters",
     "field forge.DpuFilters 1 is_quarantined bool implicit",
     "field forge.DpuFilters 2 interfaces forge.FlatInterfaceConfig repeated",

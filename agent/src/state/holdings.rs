@@ -2,9 +2,13 @@
 
 use std::path::Path;
 
+use prost::Message as _;
 use proto::forge::{DpuFilters, DpuHoldings, ManagedHostNetworkConfigResponse};
 
 use super::intent::IntentFile;
+
+/// A larger configuration is not reported, because the controller could refuse the whole report for its size.
+const MAX_CONFIG_BYTES: usize = 1 << 20;
 
 /// Returns what the stored configurations use, or `None` if the DPU has none. The lists can repeat an entry.
 pub(crate) fn holdings(state_dir: &Path) -> Option<DpuHoldings> {
@@ -20,7 +24,23 @@ pub(crate) fn holdings(state_dir: &Path) -> Option<DpuHoldings> {
         &last.config,
         running.as_ref().map(|running| -> &ManagedHostNetworkConfigResponse { &running.config }),
     ));
+    holdings.config = for_adoption(last.config);
     Some(holdings)
+}
+
+/// Encodes what the controller needs to make a lost instance again.
+fn for_adoption(last: ManagedHostNetworkConfigResponse) -> Vec<u8> {
+    let config = ManagedHostNetworkConfigResponse {
+        software: None,
+        bgp_leaf_session_password: None,
+        dpu_extension_services: Vec::new(),
+        ..last
+    };
+    if config.instance.is_some() && config.encoded_len() <= MAX_CONFIG_BYTES {
+        config.encode_to_vec()
+    } else {
+        Vec::new()
+    }
 }
 
 /// A restored database can send a quarantine, with its own outdated groups. The tenant's last word came before that.
@@ -67,6 +87,17 @@ mod tests {
     use proto::{common::InstanceId, forge::ManagedHostNetworkConfig};
 
     use super::{super::intent::Intent, *};
+
+    #[test]
+    fn only_a_rented_hosts_configuration_is_reported_and_without_the_sites_password() {
+        let bgp_leaf_session_password = Some("secret".to_owned());
+        let rented = ManagedHostNetworkConfigResponse { instance: Some(Default::default()), ..Default::default() };
+        let sent = for_adoption(ManagedHostNetworkConfigResponse { bgp_leaf_session_password, ..rented.clone() });
+        assert_eq!(ManagedHostNetworkConfigResponse::decode(sent.as_slice()).unwrap(), rented);
+        assert!(for_adoption(ManagedHostNetworkConfigResponse { asn: 7, ..Default::default() }).is_empty());
+        let vni_device = "x".repeat(MAX_CONFIG_BYTES);
+        assert!(for_adoption(ManagedHostNetworkConfigResponse { vni_device, ..rented }).is_empty());
+    }
 
     #[test]
     fn a_tenant_or_a_quarantine_that_has_come_and_gone_still_shows() {

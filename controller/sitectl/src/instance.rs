@@ -1,5 +1,6 @@
 //! `sitectl instance`.
 
+mod adopt;
 mod batch;
 mod choice;
 mod consent;
@@ -191,6 +192,9 @@ pub(crate) enum InstanceCommand {
     /// Lists instances
     #[command(after_help = "Example:\n  sitectl instance list --tenant acme --details")]
     List(list::List),
+    /// Takes back running instances that a restored or lost database lacks, without interrupting them
+    #[command(after_help = "Examples:\n  sitectl instance adopt --all --dry-run\n  sitectl instance adopt host-3")]
+    Adopt(adopt::Adopt),
     /// Lists the types of hosts, with how many are free
     #[command(after_help = "Example:\n  sitectl instance types")]
     Types(OfTenant),
@@ -216,6 +220,7 @@ pub(crate) async fn run(
             }
             format.answer(&view(&mut controller, instance).await?, View::text)
         }
+        InstanceCommand::Adopt(adopt) => adopt.run(&mut controller, format).await,
         InstanceCommand::Update(update) => {
             let instance = update.send(&mut controller).await?;
             format.answer(&view(&mut controller, instance).await?, View::text)

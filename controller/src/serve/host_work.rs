@@ -43,6 +43,9 @@ pub(super) async fn run(
     }
 }
 
+/// A paused site looks for operators' power-ons this often.
+const PAUSED_PASS: Duration = Duration::from_secs(1);
+
 /// Runs the reconciler for as long as the lock is held.
 async fn under_lock(
     reconciler: Reconciler,
@@ -54,10 +57,15 @@ async fn under_lock(
 ) -> Result<LeaderLock, Interruption> {
     reconciler.listening_since(Timestamp::now());
     let delay = lock.fencing_delay();
+    let paused = reconciler.clone();
     let may_work = async {
         tokio::time::sleep(delay).await;
         entry.held_back(DriverState::Paused);
-        store.until_resumed().await;
+        while tokio::time::timeout(PAUSED_PASS, store.until_resumed()).await.is_err() {
+            if let Err(error) = paused.carry_out_power_ons().await {
+                warn!(%error, "the paused site cannot turn hosts on");
+            }
+        }
         entry.began(Some(sweep));
     };
     let working = async {

@@ -46,7 +46,8 @@ pub(crate) use rows::{RULES, Rows};
 pub(crate) use site_actions::{is_named_by_site, is_site_order, lasting, pass_line, passed_step};
 pub(crate) use target::{is_of_dpu, machines};
 pub(crate) use work::{
-    WorkFault, end_work_of, expire_work, withdraw_work, work_has_failed, work_is_done, work_is_refused,
+    MAX_LEASE_SECONDS, WorkFault, end_work_of, expire_work, withdraw_work, work_has_failed, work_is_done,
+    work_is_refused,
 };
 pub use work::{check_report, lease, origin_of};
 

@@ -17,6 +17,9 @@ use super::{
 };
 use crate::findings::{REFUSALS, RefusedOrder};
 
+/// A service gets no longer lease at once.
+pub(crate) const MAX_LEASE_SECONDS: u32 = 3_600;
+
 /// Why an order cannot be taken, or a report is refused. The first words of the text name the kind.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum WorkFault {

@@ -4,18 +4,24 @@ use std::collections::{BTreeSet, HashMap};
 
 use fleet::{SiteCache, infiniband::Standing};
 use proto::fabric::FabricStatus;
-use types::infiniband::PKey;
+use types::infiniband::{KeyPool, PKey};
 
 use super::contested::{Member, members};
+
+/// Returns the keys of the pool that the fabric shows on each port, by its GUID.
+pub(crate) fn keys_by_port(report: &FabricStatus, pool: KeyPool) -> HashMap<u64, Vec<PKey>> {
+    let mut keys: HashMap<u64, Vec<PKey>> = HashMap::new();
+    for Member { key, guid } in members(report, pool) {
+        keys.entry(guid).or_default().push(key);
+    }
+    keys
+}
 
 /// Returns a sentence for each host with a key that the restored database does not give it.
 pub(crate) fn cuts_by_resume(site: &SiteCache, switches: &rules::Site, report: &FabricStatus) -> BTreeSet<String> {
     let mut cuts = BTreeSet::new();
     let Some(settings) = &switches.fabric else { return cuts };
-    let mut keys_by_port: HashMap<u64, Vec<PKey>> = HashMap::new();
-    for Member { key, guid } in members(report, settings.pool) {
-        keys_by_port.entry(guid).or_default().push(key);
-    }
+    let mut keys_by_port = keys_by_port(report, settings.pool);
     for record in site.after("") {
         let Some(standing) = Standing::of(&record, switches) else { continue };
         for port in standing.stored.ports.iter().filter(|port| port.taken_by.is_none()) {

@@ -11,7 +11,8 @@
 //!
 //! 1. A harmless change of records, and a deletion that an operator has forced, are always permitted.
 //! 2. `database`: a finding cannot be read, or the host may have an unknown tenant. This comes first, because all
-//!    later steps trust the database. Then `step`: the intent destroys what a site's step was keeping.
+//!    later steps trust the database. Only an operator's power-on passes, without which the host's DPUs cannot be heard.
+//!    Then `step`: the intent destroys what a site's step was keeping.
 //! 3. `tenant`: the intent is a [`Harm`] to a tenant, to the admin network or to somebody's request.
 //! 4. `wipe`: the intent gives a tenant a host whose disks are not wiped, or takes such a host out of the site.
 //! 5. `budget`: the intent interrupts a tenant unasked, and such interruptions have been stopped.
@@ -35,7 +36,7 @@ use super::{
     tenancy::{instance_request, unreleased_instance, was_being_handed_over},
     unknown_tenant::{has_reported_since, unknown_tenant_risk},
 };
-use crate::bmc_identity;
+use crate::{bmc_identity, power};
 
 /// An interruption that was counted and has failed may be tried again for this long without being counted again.
 const RETRY_WINDOW: Duration = Duration::from_secs(3600);
@@ -150,7 +151,9 @@ pub(crate) fn check(
         return Err(Refusal::Held(hold));
     }
     let held = |cause| Err(Refusal::Held(Hold { action: intent.name, cause }));
+    let is_operators_power_on = intent.deed == Deed::PowersOn && power::is_power_on_by_operator(record);
     match Custody::of(record, circumstances.undeclared_since) {
+        _ if is_operators_power_on => {}
         Custody::Unknown(doubt) => return held(Cause::Doubt(doubt)),
         // A lockdown disturbs no tenant, and the host must not go back to one without it.
         Custody::Known(possession) if possession.has_lost_hand_over() && intent.name != Intent::LOCKDOWN => {
@@ -173,7 +176,7 @@ pub(crate) fn check(
     if needs_budget && circumstances.interruptions.stopped_at.is_some() {
         return held(Cause::BudgetUsedUp);
     }
-    if awaits_dpus(record, circumstances) {
+    if !is_operators_power_on && awaits_dpus(record, circumstances) {
         return Err(Refusal::AwaitsDpus);
     }
     if let Some(doubt) = intent.bmcs.iter().find_map(|machine| bmc_identity::login(record, machine).err()) {

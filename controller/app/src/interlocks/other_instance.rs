@@ -9,31 +9,36 @@
 //!
 //! 1. The DPUs' reports show the other instance. A quarantine replaces what they run, so it stores that first.
 //! 2. `sitectl dpu accept` demands that the database's instance is released.
-//! 3. It moves the host to the admin network, where the controller's own quarantine holds until the host's restart.
+//! 3. Both move the host to the admin network, where the controller's own quarantine holds until the host's restart.
 
 use fleet::{
-    FindingId, HostRecord, TypedFinding,
+    FindingId, HostRecord, InstanceId, TypedFinding,
     declared::{End, Repair, Stored, Times},
 };
 
-/// The host's DPUs have served another instance than the database's.
+/// The host's DPUs have served another instance than the database's, or have shown that it has ended.
 pub(crate) const OTHER_INSTANCE: TypedFinding<bool> =
     TypedFinding::declare(Stored::plain(FindingId::OTHER_INSTANCE), Repair::SetFlag, Times::None, End::Instance);
 
-/// True if the database has the host on the network of an instance, while another instance's system may run on it.
-pub(crate) fn runs_other_instance(record: &HostRecord) -> bool {
-    let Some(own) = &record.instance else { return false };
-    let mut fenced = record.dpus.iter().filter(|dpu| record.numbers_of(&dpu.id).held.is_some());
-    let is_reported = fenced.any(|dpu| {
-        let served = record.observations.get(&dpu.id).and_then(|seen| seen.instance);
-        served.is_some_and(|served| served != own.id)
-    });
-    !record.host.use_admin_network && (is_reported || OTHER_INSTANCE.is_set(record))
+/// Returns the instance that a fenced DPU of the host serves, unless the database has it there.
+pub(crate) fn lost_instance(record: &HostRecord) -> Option<InstanceId> {
+    let own = record.instance.as_ref().map(|instance| instance.id);
+    let fenced = record.dpus.iter().filter(|dpu| record.numbers_of(&dpu.id).held.is_some());
+    fenced.filter_map(|dpu| record.observations.get(&dpu.id)?.instance).find(|served| Some(*served) != own)
 }
 
-/// True if the database has the host on its tenant's network, while its primary DPU runs a later version without an instance.
-/// Other tenants may have used the disks since, so that instance must not come back.
+/// True if the database has the host on the network of an instance, while another instance's system may run on it.
+pub(crate) fn runs_other_instance(record: &HostRecord) -> bool {
+    let is_connected = record.instance.is_some() && !record.host.use_admin_network;
+    is_connected && (lost_instance(record).is_some() || OTHER_INSTANCE.is_set(record))
+}
+
+/// True if the database has the host on its tenant's network, while its primary DPU runs a later version without an
+/// instance, or did so before a quarantine. Other tenants may have used the disks since, so that instance must not come back.
 pub(crate) fn has_instance_ended(record: &HostRecord) -> bool {
+    if record.instance.is_some() && OTHER_INSTANCE.is_set(record) {
+        return true;
+    }
     let Some(primary) = record.dpus.first() else { return false };
     let Some(later) = record.numbers_of(&primary.id).held.and_then(|held| held.observed_network_version) else {
         return false;

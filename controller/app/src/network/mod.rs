@@ -30,9 +30,9 @@ pub(crate) use security::rename_security_group;
 pub use security::{
     SecurityGroupError, attach_security_group, check_security_group, delete_security_group, put_security_group,
 };
-pub(crate) use segments::add_prefixes;
+pub(crate) use segments::{add_prefixes, renew_with_peers};
 pub use segments::{create_segment, delete_segment};
 pub(crate) use site_image::renew_for_site_image;
-pub(crate) use vpc::{OPERATOR, free_prefix, plan_vpc, set_dns};
+pub(crate) use vpc::{OPERATOR, check_free_of_records, free_prefix, number_prefixes, plan_vpc, set_dns};
 pub use vpc::{create_vpc, delete_vpc, peer_vpcs, set_source_check};
 pub use vpc_error::VpcError;

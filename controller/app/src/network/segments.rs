@@ -37,8 +37,7 @@ pub async fn create_segment(
         return Err(VpcError::Prefix { prefix, fault: "it is too small for the DPUs' addresses and a host" });
     }
     tx.add_vpc_prefix(vpc.id, &segment, now).await?;
-    let affected = with_peers(tx, vpc).await?;
-    renew(tx, &affected, "a segment was added", now).await?;
+    renew_with_peers(tx, vpc, "a segment was added", now).await?;
     Ok(segment)
 }
 
@@ -55,8 +54,7 @@ pub(crate) async fn add_prefixes(
     for prefix in &added {
         tx.add_vpc_prefix(vpc.id, prefix, now).await?;
     }
-    let affected = with_peers(tx, vpc).await?;
-    renew(tx, &affected, "a prefix was added", now).await?;
+    renew_with_peers(tx, vpc, "a prefix was added", now).await?;
     Ok(added)
 }
 
@@ -87,6 +85,12 @@ pub async fn delete_segment(
         tx.remove_segment(vpc.id, segment).await?;
     }
     Ok(held)
+}
+
+/// Gives the networks of the instances in a VPC and in its peers new versions.
+pub(crate) async fn renew_with_peers(tx: &mut Tx, vpc: &Vpc, cause: &str, now: Timestamp) -> Result<(), StoreError> {
+    let affected = with_peers(tx, vpc).await?;
+    renew(tx, &affected, cause, now).await
 }
 
 async fn with_peers(tx: &mut Tx, vpc: &Vpc) -> Result<Vec<Vpc>, StoreError> {

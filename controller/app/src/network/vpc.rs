@@ -69,7 +69,7 @@ pub(crate) async fn plan_vpc(
 }
 
 /// Pairs IPv4 and IPv6 prefixes as [`create_vpc`] says, and gives each pair a free VNI that is not among `vnis`.
-pub(super) async fn number_prefixes(
+pub(crate) async fn number_prefixes(
     tx: &mut Tx,
     site: &SiteNetwork,
     prefixes: &[IpNet],
@@ -214,6 +214,16 @@ pub(super) async fn check_free(
 ) -> Result<(), VpcError> {
     let claims = claims_of_settings_and_dpus(tx, site).await?;
     check_free_in(tx, site, &claims, virtualization, prefixes).await
+}
+
+/// The same for prefixes that DPUs have reported, whose own claims on them do not count.
+pub(crate) async fn check_free_of_records(
+    tx: &mut Tx,
+    site: &SiteNetwork,
+    virtualization: Virtualization,
+    prefixes: &[IpNet],
+) -> Result<(), VpcError> {
+    check_free_in(tx, site, &site.claims(), virtualization, prefixes).await
 }
 
 async fn claims_of_settings_and_dpus(tx: &mut Tx, site: &SiteNetwork) -> Result<Claims, StoreError> {

@@ -4,14 +4,15 @@
 //! An operation takes its [`Caller`], requires a [`Permission`] of it, and returns an [`OpError`]. One that a
 //! tenant may call keeps to what `scope` lets it see. One that changes the
 //! site does so between `Operations::begin`, in `context`, and `Change::commit`: these respect the pause after a
-//! restore, record the audit event, and hand the changed hosts to the reconciler. Operations never move a host to
-//! another state; the rules do.
+//! restore, record the audit event, and hand the changed hosts to the reconciler. The rules move hosts between
+//! states. Only `restore` and `adopt` do that themselves, where a backup has a host in a state that is over.
 //!
 //! An operation whose clients are told the refused field returns a [`DetailedError`].
 //!
 //! To add one: declare its call with its permission in `proto/`, write the method in its topic's file here, and call it
 //! from the service's `handlers` in the daemon. `hosts::quarantine` is a short example.
 
+mod adopt;
 mod boot;
 mod bounds;
 mod caller;

@@ -30,6 +30,6 @@ pub(crate) use reading::{SWITCH_LIMIT, Watch, current_state, last_command, old_r
 pub use reading::{is_off, is_watched};
 pub(crate) use step::{
     PowerStep, RulesView, SHUT_DOWN, awaits_power, has_begun_power_off, has_come_on, is_kept_off, is_off_unasked,
-    own_power_off, why_kept_off,
+    is_power_on_by_operator, own_power_off, why_kept_off,
 };
 pub(crate) use wish::{OFF_BY_OPERATOR, OFF_BY_TENANT, Owner, Wish, wanted_off_by, was_found_off};

@@ -214,6 +214,13 @@ pub(crate) fn why_kept_off(record: &HostRecord) -> String {
     format!("{who} turned the host off{but}{known}; {work} until `sitectl host power {host} on{force}`")
 }
 
+/// True if an operator's request to turn the host on is open. It passes the pause after a restore and the interlock
+/// `database`, since the DPUs of a host that is off cannot report.
+pub(crate) fn is_power_on_by_operator(record: &HostRecord) -> bool {
+    Order::of(record)
+        .is_some_and(|order| order.owner == Owner::Operator && order.operation == MaintenanceOperation::PowerOn)
+}
+
 /// True if an operator has turned the host off, or has asked for that. Nobody else may then start it.
 pub(crate) fn is_kept_off(record: &HostRecord) -> bool {
     Owner::Operator.wants_off(record)

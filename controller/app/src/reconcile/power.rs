@@ -35,6 +35,10 @@ struct View<'a> {
 
 impl RulesView for View<'_> {
     fn takes_order(&self) -> bool {
+        // A paused site runs no rules.
+        if self.context.store.paused_since().is_some() {
+            return false;
+        }
         let is_for_orders = |state| self.rules.is_for(Purpose::PowerOperation, state);
         let decision = self.rules.decision(&self.context.snapshot(self.record));
         is_for_orders(&self.record.life.state) || matches!(&decision, Decision::Go(go) if is_for_orders(&go.to))

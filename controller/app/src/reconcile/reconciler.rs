@@ -5,6 +5,7 @@ use std::{sync::Arc, time::Instant};
 use bmc::BmcClient;
 use proto::MachineId;
 use store::{DirtyHosts, Store, StoreError};
+use tokio::task::JoinSet;
 use types::Timestamp;
 
 use super::{
@@ -95,6 +96,24 @@ impl Reconciler {
     pub async fn run(self, stop: impl Future<Output = ()> + Send) {
         let scheduler = self.scheduler(tokio::time::Instant::now().into_std());
         EventLoop::new(self.worker, scheduler).run(stop, &*self.swept).await;
+    }
+
+    /// Turns on the hosts for which an operator has asked that. A paused site does only this, in place of
+    /// [`Reconciler::run`].
+    ///
+    /// # Errors
+    /// If the database fails.
+    pub async fn carry_out_power_ons(&self) -> Result<(), StoreError> {
+        let context = &self.worker.context;
+        let mut hosts = context.store.cached().await?.all();
+        hosts.retain(|record| crate::power::is_power_on_by_operator(record) && !record.life.state.as_str().is_empty());
+        let mut work = JoinSet::new();
+        for record in hosts {
+            let worker = Arc::clone(&self.worker);
+            let permit = Permit::acquire(Arc::clone(&context.permits)).await;
+            work.spawn(async move { worker.power_on(&record.host.id, &permit).await });
+        }
+        work.join_all().await.into_iter().collect()
     }
 
     /// The scheduler that [`Reconciler::run`] uses, for a caller with a clock and an event loop of its own.

@@ -133,6 +133,14 @@ impl Worker {
         Ok(outcome)
     }
 
+    /// Carries out an operator's power-on, and nothing else.
+    pub(super) async fn power_on(&self, host: &MachineId, permit: &Permit) -> Result<(), StoreError> {
+        let record = upkeep::current_record(&self.context, host).await?;
+        let Some(mut record) = record.filter(crate::power::is_power_on_by_operator) else { return Ok(()) };
+        let rules = self.context.rules.of(&record);
+        Box::pin(self.follow_power(&mut record, &rules, permit)).await.map(drop)
+    }
+
     /// Switches the host's power as it was ordered, or lets it rest while it has to be off. Returns `None` if the rules
     /// decide the host.
     async fn follow_power(

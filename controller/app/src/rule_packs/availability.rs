@@ -183,7 +183,7 @@ fn blocker(rules: &RuleSet, snapshot: &Snapshot, allow_unhealthy: bool) -> Optio
     }
     // A service may not have noticed that its order was withdrawn, so it can be at work until its lease ends.
     if snapshot.host.withdrawn_lease_until.is_some_and(|lease_end| snapshot.now < lease_end) {
-        let reason = "a service has taken a work order that was withdrawn, and its lease has yet to end";
+        let reason = "a service may have a work order that was withdrawn or lost, and its lease has yet to end";
         return Some(Blocker::Rules(reason.to_owned()));
     }
     lacks_primary_dpu(snapshot).then_some(Blocker::NoPrimaryDpu)

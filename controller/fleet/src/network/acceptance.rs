@@ -21,7 +21,7 @@ use super::{
 };
 use crate::{
     cache::Networks,
-    records::{Dpu, Enforced, Filters, HostRecord, Instance, SecurityGroup, SecurityRule, VpcPrefix},
+    records::{Dpu, EncodedConfig, Enforced, Filters, HostRecord, Instance, SecurityGroup, SecurityRule, VpcPrefix},
 };
 
 /// A report with more of anything is not from a real DPU.
@@ -39,6 +39,7 @@ impl Enforced {
             public_addresses: public_addresses.filter_map(|text| text.parse().ok()).collect(),
             peer_prefixes: peer_prefixes.filter_map(|text| text.parse().ok()).collect(),
             filters: report.filters.as_ref().and_then(|filters| read_filters(filters, &report.tenant)),
+            config: EncodedConfig(report.config.as_slice().into()),
         }
     }
 }

@@ -297,6 +297,15 @@ fn wire_entry(prefix: &IpNet) -> forge::PrefixFilterPolicyEntry {
     forge::PrefixFilterPolicyEntry { prefix: prefix.to_string() }
 }
 
+impl SiteNetwork {
+    /// Returns the name of a routing profile that DPUs get in this form, or `None` if the default one or none is like it.
+    #[must_use]
+    pub fn profile_named(&self, wire: &forge::RoutingProfile) -> Option<String> {
+        let routed = self.routed.as_ref().filter(|routed| wire_profile(&routed.profile) != *wire)?;
+        routed.profiles.iter().find(|(_, profile)| wire_profile(profile) == *wire).map(|(name, _)| name.clone())
+    }
+}
+
 fn wire_profile(profile: &RoutingProfile) -> forge::RoutingProfile {
     forge::RoutingProfile {
         route_target_imports: profile.imports.iter().copied().map(wire_target).collect(),

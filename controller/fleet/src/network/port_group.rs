@@ -36,9 +36,12 @@ pub fn admits_site_image(instance: &Instance, requests: &[Request]) -> bool {
     SiteImage::of(instance, requests).is_some()
 }
 
+/// DPUs get a group of this name for a released instance.
+pub const RELEASED_GROUP: &str = "site-released";
+
 /// The group of a released instance. Its system can run on until its BMC answers, so this permits nothing of its own.
 static RELEASED: LazyLock<SecurityGroup> = LazyLock::new(|| SecurityGroup {
-    name: "site-released".to_owned(),
+    name: RELEASED_GROUP.to_owned(),
     tenant: String::new(),
     version: ConfigVersion::first(1),
     stateful_egress: false,
@@ -161,8 +164,9 @@ pub(super) fn wire_rule(rule: &SecurityRule) -> forge::ResolvedNetworkSecurityGr
     }
 }
 
-/// Reads a rule as [`wire_rule`] has written it. Returns `None` for any other.
-pub(super) fn rule_from_wire(wire: &forge::ResolvedNetworkSecurityGroupRule) -> Option<SecurityRule> {
+/// Reads a rule as the controller has sent it to a DPU. Returns `None` for any other.
+#[must_use]
+pub fn rule_from_wire(wire: &forge::ResolvedNetworkSecurityGroupRule) -> Option<SecurityRule> {
     use forge::{
         NetworkSecurityGroupRuleAction as Action, NetworkSecurityGroupRuleDirection as Direction,
         NetworkSecurityGroupRuleProtocol as Protocol,

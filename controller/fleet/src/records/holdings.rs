@@ -2,11 +2,14 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
+    fmt,
     net::{IpAddr, Ipv4Addr},
+    sync::Arc,
 };
 
 use ipnet::IpNet;
-use proto::MachineId;
+use prost::Message as _;
+use proto::{MachineId, forge::ManagedHostNetworkConfigResponse};
 use serde::{Deserialize, Serialize};
 
 use super::{
@@ -74,9 +77,26 @@ pub struct Enforced {
     pub(crate) peer_prefixes: BTreeSet<IpNet>,
     /// An agent up to 0.5.0 does not report them.
     pub(crate) filters: Option<Filters>,
+    pub(crate) config: EncodedConfig,
+}
+
+/// A DPU's configuration as it was reported. It has the tenant's user data, so it is never printed.
+#[derive(Clone, PartialEq, Eq, Default)]
+pub(crate) struct EncodedConfig(pub(crate) Arc<[u8]>);
+
+impl fmt::Debug for EncodedConfig {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} bytes", self.0.len())
+    }
 }
 
 impl Enforced {
+    /// Returns the DPU's last configuration, if it has an instance and its agent reports that.
+    #[must_use]
+    pub fn config(&self) -> Option<ManagedHostNetworkConfigResponse> {
+        ManagedHostNetworkConfigResponse::decode(&*self.config.0).ok().filter(|config| config.instance.is_some())
+    }
+
     /// True if the DPU has said that it blocks all traffic of its host.
     #[must_use]
     pub fn is_quarantined(&self) -> bool {

@@ -95,6 +95,16 @@ impl Installation {
         Some(Self { attempt, source, requested: true, stage: InstallStage::Pending })
     }
 
+    /// The tenant reads this of an installation that a restore has interrupted.
+    pub const LOST_IN_RESTORE: &str = "the site was restored from a backup that does not have its result";
+
+    /// Returns the failed installation of an image that the database does not know, because it began after the backup.
+    #[must_use]
+    pub fn lost_in_restore(attempt: u64) -> Self {
+        let stage = InstallStage::Failed { cause: FailureCause::Other, detail: Self::LOST_IN_RESTORE.to_owned() };
+        Self { attempt, source: InstallSource::Image, requested: true, stage }
+    }
+
     /// Reads a stored one.
     #[must_use]
     pub fn read(finding: &Finding) -> Option<Self> {

@@ -59,7 +59,7 @@ pub use former_use::{
 };
 pub use health::{AppliedReport, ApplyMode};
 pub use held::{HELD_SOURCE, HeldVersions};
-pub(crate) use holdings::Filters;
+pub(crate) use holdings::{EncodedConfig, Filters};
 pub use holdings::{Enforced, Holding, Holdings, HoldingsTable, SinceBackup};
 pub use host::{Host, NewHost, Quarantine};
 pub use host_record::{DpuNumbers, HostRecord};

@@ -64,7 +64,7 @@ impl Tx {
         for (host, finding) in stored.collect::<Result<Vec<(proto::MachineId, _)>>>()? {
             self.remove_finding(&host, FindingId::NO_SYSTEM_YET).await?;
             if let Some(installation) = Installation::read(&finding).filter(Installation::is_unfinished) {
-                let detail = "the site was restored from a backup that does not have its result".to_owned();
+                let detail = Installation::LOST_IN_RESTORE.to_owned();
                 let stage = InstallStage::Failed { cause: FailureCause::Other, detail };
                 self.put_finding(&host, &Installation { stage, ..installation }.finding(now)).await?;
             }

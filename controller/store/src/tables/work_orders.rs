@@ -123,7 +123,7 @@ impl Tx {
     }
 
     /// Keeps the host from tenants until `until`, unless another withdrawn lease does so for longer.
-    async fn note_withdrawn_lease(&mut self, host: &MachineId, until: Timestamp, now: Timestamp) -> Result<()> {
+    pub async fn note_withdrawn_lease(&mut self, host: &MachineId, until: Timestamp, now: Timestamp) -> Result<()> {
         let findings = self.findings(host).await?;
         let stored = findings.iter().find(|finding| finding.is(WITHDRAWN_LEASE.id()));
         let stored_end = stored.and_then(|finding| WITHDRAWN_LEASE.decode(finding).ok()).unwrap_or_default();

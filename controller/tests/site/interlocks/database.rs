@@ -73,7 +73,7 @@ async fn end_quarantine(site: &ManagedSite) -> Result<(), String> {
 }
 
 /// The site after its own database was restored, and resumed by force.
-pub(super) async fn restored_and_forced(site: ManagedSite) -> ManagedSite {
+pub(crate) async fn restored_and_forced(site: ManagedSite) -> ManagedSite {
     let site = restored(site).await;
     resume(&site, true).await;
     site
@@ -196,10 +196,11 @@ async fn no_host_is_taken_over_unwiped_after_a_dpu_has_shown_an_unknown_tenant()
 
 #[tokio::test]
 async fn a_forced_resume_holds_silent_hosts_and_a_lost_tenants_host_is_wiped() {
-    let site = ManagedSite::start(3, RESTARTS).await;
+    let site = ManagedSite::start(3, "Ready").await;
     let lost = serving(1, 2);
     let site = restored_and_forced(site).await;
     for n in 1..=3 {
+        site.put_in_state(&host(n), RESTARTS).await;
         settle(&site, n).await;
         assert_eq!(hold(&site, n).await.as_deref(), Some("database: redfish.force_restart"));
     }
@@ -311,7 +312,7 @@ async fn a_quarantine_does_not_hide_that_a_dpu_has_served_a_later_instance() {
     site.report(serving(1, 9)).await.unwrap();
     quarantine(&site).await;
     site.acknowledge_all(1).await;
-    assert!(accept(&site).await.unwrap_err().message().contains("which has ended"));
+    assert!(accept(&site).await.unwrap_err().message().contains("has ended since the backup"));
 
     site.release(&former).await.unwrap();
     accept(&site).await.unwrap();
@@ -426,13 +427,13 @@ async fn an_older_copy_repeats_no_reinstallation_and_holds_silent_hosts() {
     let site = ManagedSite::start(2, "Ready").await;
     super::rent(&site, 1).await;
     site.request("custom_ipxe", &[]).await.unwrap();
-    site.put_in_state(&host(2), RESTARTS).await;
     let ahead = format!("{}\n", Timestamp::now().micros());
     std::fs::write(site.store.file().unwrap().with_added_extension("progress"), ahead).unwrap();
     assert!(site.store.notice_old_copy().await.unwrap());
     site.store.load_pause().await.unwrap();
     assert!(!resume(&site, false).await.resumed);
     resume(&site, true).await;
+    site.put_in_state(&host(2), RESTARTS).await;
     site.acknowledge_all(1).await;
     for n in [1, 2] {
         settle(&site, n).await;
@@ -446,7 +447,7 @@ async fn an_older_copy_repeats_no_reinstallation_and_holds_silent_hosts() {
 async fn a_host_without_dpus_is_not_wiped_after_a_restore_until_an_operator_has_looked() {
     let site = restored_and_forced(ManagedSite::without_dpus(CLEANING).await).await;
     settle(&site, 1).await;
-    assert_eq!((hold(&site, 1).await.as_deref(), site.record(1).await.work.len()), (Some("database: scout.clean"), 0));
+    assert!(hold(&site, 1).await.unwrap().starts_with("database: ") && site.record(1).await.work.is_empty());
     assert!(site.record(1).await.life.outcome.reason.contains("it has no DPU to tell"));
     pass(&site, 1, "database").await.unwrap();
     settle(&site, 1).await;

@@ -1,5 +1,6 @@
 //! What no rule, lost database or old backup can do to a tenant. Hosts are evaluated step by step, so nothing waits.
 
+mod adoption;
 mod budget;
 mod conditions;
 mod custody;
@@ -24,7 +25,7 @@ use proto::{
 };
 use tonic::{Request, Status};
 
-pub(crate) use self::database::{accept, serving};
+pub(crate) use self::database::{accept, restored_and_forced, serving};
 use crate::support::{ManagedSite, host, settings, shipped_pack};
 
 /// A guard that holds for every tenant's host, as a label or a time of day would.

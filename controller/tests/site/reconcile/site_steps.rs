@@ -228,6 +228,17 @@ async fn no_tenant_gets_a_host_during_the_lease_of_a_withdrawn_order() {
 }
 
 #[tokio::test]
+async fn after_a_restore_only_a_site_with_harmful_orders_waits_for_the_leases_that_it_may_have_lost() {
+    for (name, is_withheld) in [("burn_in", true), ("approval", false)] {
+        let site = crate::interlocks::restored_and_forced(site_with(example(name)).await).await;
+        site.acknowledge_all(1).await;
+        let vpc = site.create_vpc().await;
+        let refusal = site.allocate(allocation(1, vec![interface(&vpc.prefixes[0])])).await.err();
+        assert_eq!(refusal.map(|it| it.message().contains("its lease has yet to end")), is_withheld.then_some(true));
+    }
+}
+
+#[tokio::test]
 async fn a_withdrawn_lease_does_not_shorten_an_earlier_one() {
     let site = site_with(example("burn_in")).await;
     label(&site, "burn_in", "yes").await;

@@ -24,6 +24,8 @@ pub(crate) struct Recovery {
     pub(crate) forced_deletions: BTreeSet<usize>,
     /// What resuming the site has left to decide, until the operator has read it.
     pub(crate) next_steps: Vec<String>,
+    /// The operator keeps running tenants. The scripts of earlier faults do not, so that they still accept DPUs.
+    pub(crate) adopts: bool,
     /// When the operator next looks after a restored site.
     pub(crate) next_look: Duration,
 }

@@ -245,6 +245,12 @@ impl Operations {
                 (attempt, InstallStage::Failed { cause, detail: safe_detail(record, &detail) })
             }
         };
+        if self.is_lost_attempt(record, attempt) {
+            let lost = Installation::lost_in_restore(attempt);
+            let cause = failure(FailureCause::Other, Installation::LOST_IN_RESTORE);
+            self.replace_installation(caller, record, &lost, &cause).await?;
+            return Err(not_expected());
+        }
         let is_meant = |last: &Installation| last.attempt == attempt && last.source == InstallSource::Image;
         let last = record.installation().filter(is_meant).ok_or_else(not_expected)?;
         if !last.is_unfinished() {
@@ -266,6 +272,15 @@ impl Operations {
             _ => return self.store_progress(caller, record, Installation { stage, ..last }).await,
         };
         self.replace_installation(caller, record, &Installation { stage, ..last }, &cause).await
+    }
+
+    /// True if an installer names an attempt that began after the backup from which the site was restored. A tenant's system
+    /// can claim that too, but only makes its own instance read as failed.
+    fn is_lost_attempt(&self, record: &HostRecord, attempt: u64) -> bool {
+        let Some(instance) = &record.instance else { return false };
+        let is_before_restore = self.store.last_restored_at().is_some_and(|at| attempt < at.micros());
+        let is_later = record.installation().is_none_or(|last| attempt > last.attempt);
+        is_before_restore && is_later && attempt >= instance.created_at.micros()
     }
 
     /// Whether the discovery image is what runs on the host: the rules want it, the controller has restarted the host

@@ -6,7 +6,8 @@ use types::Timestamp;
 
 use crate::{
     interlocks::{
-        FENCED_QUARANTINE, OTHER_INSTANCE, lost_hand_over, runs_other_instance, tenant_system, unknown_tenant_risk,
+        FENCED_QUARANTINE, OTHER_INSTANCE, has_instance_ended, lost_hand_over, runs_other_instance, tenant_system,
+        unknown_tenant_risk,
     },
     ops::{
         caller::{Caller, Permission},
@@ -97,10 +98,16 @@ async fn begin_quarantine(
         tx.put_finding(&host.id, &lost_hand_over::finding(record, now)).await?;
         use_admin_network = false;
     }
-    if runs_other_instance(record) {
+    // DPUs that got an ended instance would pass for its DPUs, also after another restore.
+    let has_ended = runs_other_instance(record) || has_instance_ended(record);
+    if has_ended {
         tx.put_finding(&host.id, &OTHER_INSTANCE.finding(&true, now)).await?;
+        use_admin_network = true;
     }
     tx.set_host_network(&host.id, host.desired_network_version, use_admin_network, Some(quarantine), now).await?;
+    if has_ended {
+        tx.note_tenant_system(&host.id, now).await?;
+    }
     if for_fenced {
         tx.put_finding(&host.id, &FENCED_QUARANTINE.finding(&true, now)).await?;
     }

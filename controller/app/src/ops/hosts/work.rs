@@ -9,7 +9,7 @@ use tokio::sync::watch;
 use types::Timestamp;
 
 use crate::{
-    act::{self, JournalEntry, WorkFault},
+    act::{self, JournalEntry, MAX_LEASE_SECONDS, WorkFault},
     facts,
     interlocks::Intent,
     ops::{
@@ -23,8 +23,6 @@ use crate::{
 
 /// Length of a lease in seconds if the request names none.
 const DEFAULT_LEASE_SECONDS: u32 = 300;
-
-const MAX_LEASE_SECONDS: u32 = 3_600;
 
 /// Limits for a holder's name and for texts for people, in bytes.
 const MAX_NAME_BYTES: usize = 128;

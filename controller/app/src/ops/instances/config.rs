@@ -29,7 +29,7 @@ use crate::{
 };
 
 /// Checks the tenant part of a config, and returns the tenant.
-pub(super) fn check_config(config: &forge::InstanceConfig) -> Result<TenantName, DetailedError> {
+pub(in crate::ops) fn check_config(config: &forge::InstanceConfig) -> Result<TenantName, DetailedError> {
     let size = config.encoded_len();
     if size > MAX_CONFIG_BYTES {
         return Err(invalid_field("config", format_args!("{size} bytes are more than {MAX_CONFIG_BYTES}")));

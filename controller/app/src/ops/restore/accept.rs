@@ -94,7 +94,13 @@ impl Operations {
 
     /// Gives a DPU its addresses and its AS number anew, if it has reported others than the database has. Those can be from
     /// before the site knew of a loss, so another DPU may use them.
-    async fn renumber(&self, tx: &mut Tx, record: &HostRecord, dpu: &Dpu, now: Timestamp) -> Result<(), OpError> {
+    pub(in crate::ops) async fn renumber(
+        &self,
+        tx: &mut Tx,
+        record: &HostRecord,
+        dpu: &Dpu,
+        now: Timestamp,
+    ) -> Result<(), OpError> {
         let Some(loopback) = record.numbers_of(&dpu.id).loopback else { return Ok(()) };
         let has_other_numbers = tx.with_holdings(|table| {
             let Some(holdings) = table.of(&dpu.id) else { return false };

@@ -1,11 +1,14 @@
 //! Ends the pause after a restore, once all DPUs have confirmed what the restored database says.
 
-use fleet::{DatabaseTrust, Dpu};
+use std::time::Duration;
+
+use fleet::{DatabaseTrust, Dpu, Outcome, OutcomeKind, Transition};
 use proto::{MachineId, site};
 use types::Timestamp;
 
-use super::{fencing::unfence, holdings::differs_only_by_rollouts};
+use super::{fencing::unfence, holdings::differs_only_by_rollouts, survey::start_of_cleaning};
 use crate::{
+    act::MAX_LEASE_SECONDS,
     interlocks::lost_hand_over,
     inventory::give_missing_addresses,
     ops::{
@@ -13,6 +16,7 @@ use crate::{
         context::{Change, Operations},
         error::OpError,
     },
+    status::lasting_counters::lasting_counters,
 };
 
 /// Unconfirmed DPUs that one response names.
@@ -53,6 +57,8 @@ impl Operations {
         if resumed {
             self.doubt(caller, &survey.silent_hosts, since).await?;
             self.hold_lost_hand_overs(caller, &survey.lost_hand_overs).await?;
+            self.begin_cleanings_again(caller, &survey.cleanings).await?;
+            self.await_lost_leases(caller, &survey.served_hosts, since).await?;
             for some in survey.unconfirmed_ids.chunks(DOUBTS_PER_COMMIT) {
                 self.store.suspect_holdings(some).await?;
             }
@@ -104,6 +110,50 @@ impl Operations {
                 if !lost_hand_over::is_open(&record) {
                     tx.put_finding(host, &lost_hand_over::finding(&record, Timestamp::now())).await?;
                 }
+            }
+            tx.commit().await?;
+        }
+        Ok(())
+    }
+
+    /// Takes hosts back to the start of their cleaning. The move changes no machine, and the interlock `database` holds all
+    /// that follows until their DPUs have shown that no tenant has come since.
+    async fn begin_cleanings_again(&self, caller: &Caller, hosts: &[MachineId]) -> Result<(), OpError> {
+        for some in hosts.chunks(DOUBTS_PER_COMMIT) {
+            let mut tx = self.begin_step(caller).await?;
+            for host in some {
+                let record = tx.host_record(host).await?;
+                let rules = self.queries.rules().of(&record);
+                let Some(start) = start_of_cleaning(&record, &rules) else { continue };
+                let now = Timestamp::now();
+                let reason = "the backup has it in the middle of its cleaning, which begins again".to_owned();
+                let transition = Transition {
+                    to: start.clone(),
+                    counters: lasting_counters(&record.life, &rules),
+                    notes: record.life.notes.clone(),
+                    outcome: Outcome { kind: OutcomeKind::Go, reason, at: now, ..Outcome::default() },
+                    pack_hash: rules.hash().to_owned(),
+                    ..Transition::default()
+                };
+                tx.commit_transition(host, record.life.version, &transition, now).await?;
+            }
+            tx.commit().await?;
+        }
+        Ok(())
+    }
+
+    /// Keeps hosts from tenants for as long as a lease can last that the lost database has given.
+    async fn await_lost_leases(
+        &self,
+        caller: &Caller,
+        hosts: &[MachineId],
+        restored_at: Timestamp,
+    ) -> Result<(), OpError> {
+        let until = restored_at.after(Duration::from_secs(MAX_LEASE_SECONDS.into()));
+        for some in hosts.chunks(DOUBTS_PER_COMMIT) {
+            let mut tx = self.begin_step(caller).await?;
+            for host in some {
+                tx.note_withdrawn_lease(host, until, Timestamp::now()).await?;
             }
             tx.commit().await?;
         }

@@ -5,14 +5,16 @@ use fleet::{
     network::{boot_rules, changes_by_accepting, unconverged},
 };
 use proto::{MachineId, site::UnconfirmedDpu};
+use rules::{Impact, Purpose, RuleSet, SITE_ORDERS, StatePath};
 use types::Timestamp;
 
 use super::holdings::differs_only_by_rollouts;
 use crate::{
     facts::awaits_call_home,
     infiniband::cuts_by_resume,
-    interlocks::{has_instance_ended, has_reported_since, lost_hand_over, runs_other_instance},
+    interlocks::{has_instance_ended, has_reported_since, lost_hand_over, lost_instance, runs_other_instance},
     ops::context::Operations,
+    power,
 };
 
 /// Says why a DPU has not confirmed a restored database.
@@ -52,6 +54,10 @@ pub(super) struct Survey {
     pub(super) silent_hosts: Vec<MachineId>,
     /// The backup has these hosts on their way to their tenants.
     pub(super) lost_hand_overs: Vec<MachineId>,
+    /// The backup has these hosts in the middle of their cleaning.
+    pub(super) cleanings: Vec<MachineId>,
+    /// A service may have taken an order for these free hosts since the backup, which would harm a tenant.
+    pub(super) served_hosts: Vec<MachineId>,
     pub(super) openings: Vec<String>,
     pub(super) cuts: Vec<String>,
     pub(super) next_steps: Vec<String>,
@@ -96,6 +102,13 @@ impl Operations {
                 .next_steps
                 .push("InfiniBand has not been read, so its cuts are not known: see `sitectl ib status`".to_owned());
         }
+        let lost_instances = site.all().iter().filter(|record| lost_instance(record).is_some()).count();
+        if lost_instances > 0 {
+            survey.next_steps.push(format!(
+                "instances that are not in the backup: {lost_instances}. Keep them with `sitectl instance adopt --all`, \
+                 before you accept any DPU"
+            ));
+        }
         survey.next_steps.extend(self.address_steps(site));
         let position_of_usage = survey.next_steps.len();
         // The hosts come last, because a long list loses its end.
@@ -104,6 +117,11 @@ impl Operations {
             if let Some(record) = site.current(&host) {
                 self.survey_host(&mut survey, site, &record, fresh_after);
             }
+        }
+        if !survey.served_hosts.is_empty() {
+            let step = "no free host gets a tenant until an hour after the restore, since a service may still be at work \
+                        on an order that the backup lacks";
+            survey.next_steps.insert(position_of_usage, step.to_owned());
         }
         if !survey.unconfirmed.is_empty() {
             survey.next_steps.insert(position_of_usage, self.usage_step());
@@ -124,8 +142,23 @@ impl Operations {
         let host = &record.host;
         if !has_reported_since(record, fresh_after) {
             survey.silent_hosts.push(host.id.clone());
+            if !record.dpus.is_empty() && power::is_off(record) {
+                survey.next_steps.push(turned_off_step(record));
+            }
         }
-        if lost_hand_over::is_shown_by_backup(record, &self.queries.rules().of(record)) {
+        let rules = self.queries.rules().of(record);
+        if record.instance.is_none() && has_harmful_orders(&rules) {
+            survey.served_hosts.push(host.id.clone());
+        }
+        if start_of_cleaning(record, &rules).is_some() {
+            survey.cleanings.push(host.id.clone());
+        } else if is_at_work(record, &rules) {
+            survey.next_steps.push(format!(
+                "the backup has {0} in {1}, which may be over. If the host sticks there, run `sitectl host reset {0}`",
+                host.name, record.life.state
+            ));
+        }
+        if lost_hand_over::is_shown_by_backup(record, &rules) {
             survey.lost_hand_overs.push(host.id.clone());
             survey.next_steps.push(format!(
                 "the tenant of {0} may have got it after the backup. If so, run `sitectl interlock return {0}`. \
@@ -237,6 +270,35 @@ impl Operations {
     fn reported_tenant(&self, dpu: &MachineId) -> Option<String> {
         self.store.with_holdings(|table| table.of(dpu)?.tenant.clone())
     }
+}
+
+/// Returns the state in which a host without a tenant begins its cleaning, if it is past that. Since the backup, its BMC may
+/// have been locked again, and the jobs that it waits for may be gone.
+pub(super) fn start_of_cleaning<'r>(record: &HostRecord, rules: &'r RuleSet) -> Option<&'r StatePath> {
+    let state = &record.life.state;
+    let is_cleaning = record.instance.is_none() && rules.is_for(Purpose::PhaseCleaning, state);
+    rules.first_state_for(Purpose::PhaseCleaning).filter(|start| is_cleaning && *start != state)
+}
+
+/// True if the backup has a host without a tenant in other work that changes its machine. Writing firmware twice can damage
+/// it, so only an operator begins such work again.
+fn is_at_work(record: &HostRecord, rules: &RuleSet) -> bool {
+    let work = [Purpose::PhaseSetup, Purpose::HostUpdate, Purpose::DpuUpdate];
+    record.instance.is_none() && work.into_iter().any(|purpose| rules.is_for(purpose, &record.life.state))
+}
+
+/// True if a site's steps can order work that restarts a host or erases it.
+fn has_harmful_orders(rules: &RuleSet) -> bool {
+    rules.actions().any(|name| name.starts_with(SITE_ORDERS) && rules.declared_impact(name) != Impact::Harmless)
+}
+
+/// Says how to hear the DPUs of a host that the backup has off. The paused site turns nothing on by itself.
+fn turned_off_step(record: &HostRecord) -> String {
+    let host = &record.host.name;
+    let force = if record.instance.is_some() { " --force" } else { "" };
+    let condition =
+        if power::is_kept_off(record) { "An operator had turned it off. If that is over, run" } else { "Run" };
+    format!("the backup has {host} off, so its DPUs cannot report. {condition} `sitectl host power {host} on{force}`")
 }
 
 /// Why a DPU may use addresses, or serve a tenant, that the site does not know of.

@@ -43,7 +43,8 @@ impl Operations {
         }
         let site = self.store.cached().await?;
         let mut tenant = Tenant::new(request.name, Timestamp::now());
-        let mut tx = self.begin(caller).await?;
+        // A paused site needs the tenant of an instance that is to be adopted.
+        let mut tx = self.begin_even_if_paused(caller).await?;
         if tx.tenant(&tenant.name).await?.is_some() {
             let error =
                 field_error(OpError::AlreadyExists, "name", format!("there is a tenant `{}` already", tenant.name));

@@ -55,3 +55,11 @@ pub(super) async fn declare_new_site(
 ) -> SiteResult<()> {
     respond(service.ops.declare_new_site(&service.caller_of(&request)).await)
 }
+
+pub(super) async fn adopt_instances(
+    service: &SiteService,
+    request: Request<site::AdoptInstancesRequest>,
+) -> SiteResult<site::AdoptInstancesResponse> {
+    let (caller, request) = service.split(request);
+    respond(service.ops.adopt_instances(&caller, &request).await)
+}

@@ -1,0 +1,70 @@
+//! Finds the InfiniBand partitions of a reported instance. Its config names their ids, and the fabric shows their keys.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use fleet::{IbPartition, IbPartitionId, infiniband::Standing};
+use proto::{ConfigVersion, forge};
+use types::infiniband::PKey;
+
+use super::adoption::{Adoption, refusal};
+use crate::{infiniband::keys_by_port, ops::error::OpError};
+
+impl Adoption<'_> {
+    /// Makes the partitions that the database lacks. It refuses unless each port would keep the key that it has.
+    pub(super) async fn restore_partitions(&mut self) -> Result<(), OpError> {
+        let known = self.tx.partitions().await?;
+        for (id, keys) in self.keys_by_partition().await? {
+            let key = keys.first().copied();
+            if keys.len() > 1 {
+                return Err(refusal(format!("its ports in the InfiniBand partition {id} have several keys")));
+            }
+            if let Some(stored) = known.iter().find(|partition| partition.id == id) {
+                let is_own = stored.tenant == self.reported.tenant && !stored.is_terminating;
+                if !is_own || key.is_some_and(|key| key != stored.pkey) {
+                    let name = &stored.metadata.name;
+                    return Err(refusal(format!(
+                        "the InfiniBand partition `{name}` is not the one that its ports are in"
+                    )));
+                }
+                continue;
+            }
+            let key = key.ok_or_else(|| {
+                refusal(format!("no port shows the key of its InfiniBand partition {id}: adopt another member first"))
+            })?;
+            if let Some(holder) = known.iter().find(|partition| partition.pkey == key) {
+                return Err(refusal(format!(
+                    "the InfiniBand key {key} belongs to partition `{}` of {}, and its ports keep that key: the instance \
+                     cannot be adopted until that partition is gone",
+                    holder.metadata.name, holder.tenant
+                )));
+            }
+            let metadata = forge::Metadata { name: format!("recovered-{key}"), ..Default::default() };
+            self.steps.push(format!("makes its InfiniBand partition again, as `{}`", metadata.name));
+            self.lost.push(format!("the name and labels of the partition that is now `{}`", metadata.name));
+            let version = ConfigVersion::first(self.now.micros());
+            self.tx.put_partition(&IbPartition::new(id, self.reported.tenant.clone(), key, metadata, version)).await?;
+        }
+        Ok(())
+    }
+
+    /// Returns the keys that the fabric shows on the ports of each partition that the instance asks for.
+    async fn keys_by_partition(&mut self) -> Result<BTreeMap<IbPartitionId, BTreeSet<PKey>>, OpError> {
+        let mut keys: BTreeMap<IbPartitionId, BTreeSet<PKey>> = BTreeMap::new();
+        let interfaces = self.reported.config.infiniband.as_ref().map_or(&[][..], |wishes| &wishes.ib_interfaces);
+        let switches = self.ops.queries.switches();
+        let record = self.tx.host_record(&self.reported.host).await?;
+        let fabric = switches.fabric.as_ref().zip(Standing::of(&record, switches));
+        let Some((settings, standing)) = fabric.filter(|_| !interfaces.is_empty()) else { return Ok(keys) };
+        let report = self.ops.fabric.last_complete_report();
+        let report = report.ok_or_else(|| refusal("InfiniBand has not been read yet: see `sitectl ib status`"))?;
+        let on_ports = keys_by_port(&report, settings.pool);
+        for interface in interfaces {
+            let id = interface.ib_partition_id.as_ref().and_then(|id| id.value.parse().ok());
+            let id = id.ok_or_else(|| refusal("an InfiniBand interface names no partition"))?;
+            let port = standing.stored.named_by(interface).filter(|port| port.taken_by.is_none());
+            let port = port.ok_or_else(|| refusal("the backup lacks an InfiniBand port that the instance uses"))?;
+            keys.entry(id).or_default().extend(on_ports.get(&port.guid.number()).into_iter().flatten());
+        }
+        Ok(keys)
+    }
+}
