@@ -94,6 +94,12 @@ enum Command {
         #[arg(long, value_name = "DIR")]
         files: Option<PathBuf>,
     },
+    /// Restores a backup, adopts the instances that it lacks, and counts the packets that they lose
+    Recovery {
+        /// Where the table, logs and configurations are left [default: target/lab-files]
+        #[arg(long, value_name = "DIR")]
+        files: Option<PathBuf>,
+    },
     /// Plays tenants and faults on the real OpenSM, and asks it who reaches whom
     Infiniband {
         #[command(flatten)]
@@ -113,6 +119,8 @@ enum Command {
     InsideClaims,
     #[command(hide = true)]
     InsideAddresses,
+    #[command(hide = true)]
+    InsideRecovery,
     #[command(hide = true)]
     InsideBoot {
         #[command(flatten)]
@@ -151,6 +159,7 @@ fn run(arguments: Arguments) -> Result<ExitCode> {
                 | Command::Rollouts { .. }
                 | Command::Claims { .. }
                 | Command::Addresses { .. }
+                | Command::Recovery { .. }
                 | Command::Infiniband { .. }
         )
     );
@@ -182,6 +191,14 @@ fn run(arguments: Arguments) -> Result<ExitCode> {
         }
         Some(Command::InsideAddresses) => {
             play::play(&Scenario::of_addresses()?, Kind::Bridged, &Options::default(), Duration::from_millis(500))?
+        }
+        Some(Command::Recovery { files }) => {
+            let (programs, files) = directories(files)?;
+            let arguments = vec!["inside-recovery".into()];
+            sandbox::run(Run { name: "recovery", arguments, emulated: false, interactive: false }, &programs, &files)?
+        }
+        Some(Command::InsideRecovery) => {
+            play::play(&Scenario::of_recovery()?, Kind::Bridged, &Options::default(), Duration::from_millis(500))?
         }
         Some(Command::Infiniband { plan, files }) => {
             let (programs, files) = directories(files)?;

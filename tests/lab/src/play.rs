@@ -163,6 +163,21 @@ impl Play {
         Ok(refusal)
     }
 
+    /// Restores the backup and adopts instances, and adds rows for what is lost until the DPUs have confirmed.
+    fn recover(&mut self, step: &Step, rows: &mut Vec<Row>) -> Result<Option<String>> {
+        let steady = step.steady.iter().map(|probe| self.hosts.aim(probe, true)).collect::<Result<Vec<_>>>()?;
+        let (counts, refusal) = count_losses(&steady, || {
+            self.product.restore()?;
+            for host in &step.restore_and_adopt {
+                self.product.repeat(&format!("instance adopt {host}"))?;
+            }
+            self.product.repeat("resume")?;
+            self.change(step)
+        })?;
+        rows.extend(step.steady.iter().zip(counts).map(loss_row));
+        Ok(refusal)
+    }
+
     /// Runs a rollout to its end, and counts the packets that are lost meanwhile.
     fn roll_out(&mut self, step: &Step, rollout: &Rollout) -> Result<Vec<Row>> {
         let shots = step.steady.iter().map(|probe| self.hosts.aim(probe, true)).collect::<Result<Vec<_>>>()?;
@@ -179,11 +194,15 @@ impl Play {
         if let Some(name) = &step.power_cut {
             self.product.cut_power(Dpu::named(name)?)?;
         }
+        if step.back_up {
+            self.product.back_up()?;
+        }
         let mut timed = Vec::new();
         let refusal = match (&step.stops, &step.moved, &step.power_back) {
             (Some(probe), _, _) => self.timed_change(step, probe)?,
             (_, Some(probe), _) => self.move_address(step, probe, &mut timed)?,
             (_, _, Some(name)) => self.restore_power(step, Dpu::named(name)?, &mut timed)?,
+            _ if !step.restore_and_adopt.is_empty() => self.recover(step, &mut timed)?,
             _ if !step.repaired.is_empty() => self.repair(step, &mut timed)?,
             _ => self.change(step)?,
         };

@@ -72,6 +72,10 @@ pub(crate) struct Step {
     pub(crate) power_back: Option<String>,
     /// A DPU, and a command of `sitectl` whose change it has on trial when the step begins.
     pub(crate) on_trial: Option<(String, String)>,
+    /// A backup is made when the step begins.
+    pub(crate) back_up: bool,
+    /// That backup is restored, the instances on these hosts are adopted, and the site is resumed.
+    pub(crate) restore_and_adopt: Vec<String>,
     pub(crate) sitectl: Vec<String>,
     /// Changes to the site's networks that are rolled out after these commands. Only the probes judge them.
     pub(crate) edit: Option<Value>,
@@ -81,7 +85,7 @@ pub(crate) struct Step {
     /// Addresses that hosts announce by BGP from this step on.
     pub(crate) announces: BTreeMap<String, Vec<Ipv4Addr>>,
     pub(crate) rollout: Option<Rollout>,
-    /// Probes that are sent all through the rollout, the move or the start of a DPU, and of which none may be lost.
+    /// Probes that are sent all through the rollout, the move, the recovery or the start of a DPU, and of which none may be lost.
     pub(crate) steady: Vec<Probe>,
     /// States that hosts come to, and stay in until another step names them.
     pub(crate) states: BTreeMap<String, String>,
@@ -310,6 +314,11 @@ impl Scenario {
         Self::parse(include_str!("../addresses.yaml"), Kind::Bridged)
     }
 
+    /// The scenario of a restore, which has bridged VPCs.
+    pub(crate) fn of_recovery() -> Result<Self> {
+        Self::parse(include_str!("../recovery.yaml"), Kind::Bridged)
+    }
+
     fn parse(text: &str, kind: Kind) -> Result<Self> {
         let mut scenario: Self = serde_yaml::from_str(text).context("read the scenario")?;
         scenario.steps.retain(|step| step.only.is_none_or(|only| only == kind));
@@ -358,6 +367,7 @@ mod tests {
         }
         assert!(Scenario::of_claims().unwrap().steps.iter().any(|step| !step.refused.is_empty()));
         assert!(Scenario::of_addresses().unwrap().steps.iter().any(|step| step.moved.is_some()));
+        assert!(Scenario::of_recovery().unwrap().steps.iter().any(|step| !step.restore_and_adopt.is_empty()));
         assert!(Scenario::of_rollouts().unwrap().steps.iter().any(|step| !step.steady.is_empty()));
     }
 

@@ -107,6 +107,22 @@ impl Product {
         self.agent_of(dpu)?.start()
     }
 
+    pub(crate) fn back_up(&self) -> Result<()> {
+        self.with_backup("backup create")
+    }
+
+    /// Restores the backup, which pauses the site.
+    pub(crate) fn restore(&mut self) -> Result<()> {
+        ensure!(self.runtime.block_on(self.site.controller.stop()), "the controller does not stop");
+        self.with_backup("restore")?;
+        self.runtime.block_on(self.site.start_controller())
+    }
+
+    fn with_backup(&self, command: &str) -> Result<()> {
+        let dir = self.directory().display();
+        self.site.must(&format!("{command} {dir}/backup --config {dir}/controller.toml")).map(drop)
+    }
+
     /// Waits until a DPU has a change on trial.
     pub(crate) fn wait_for_trial(dpu: &str) -> Result<()> {
         let is_on_trial = || has_trial(&journal(dpu));
