@@ -22,6 +22,12 @@ pub(crate) enum RecoveryEvent {
         #[serde(default)]
         force: bool,
     },
+    /// An operator adopts the running instances that the database lacks, and does so from now on before accepting a DPU.
+    Adopt {
+        /// A script fails unless so many are adopted at once.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        expected: Option<usize>,
+    },
     /// An operator decides about each fenced DPU, as the manual says.
     Recover,
     /// An operator deletes a host by force, if it is free and wiped. Its DPUs have to cut it off.

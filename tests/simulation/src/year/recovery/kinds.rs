@@ -49,7 +49,7 @@ fn restore(scene: &mut Scene<'_>) -> Option<Trouble> {
         // People make requests before the backup, so that it has work under way.
         vec![Event::Wait(0)],
         backup,
-        vec![way_back.into(), Event::Wait(scene.rng.u32(30..120))],
+        vec![way_back.into(), Event::Wait(scene.rng.u32(30..120)), RecoveryEvent::Adopt { expected: None }.into()],
         vec![resumption.into()],
         vec![RecoveryEvent::Recover.into(), Event::Wait(90), RecoveryEvent::Resume { force: false }.into()],
     ])

@@ -6,7 +6,7 @@ mod runbook;
 
 use std::{fs, time::Duration};
 
-use anyhow::{Context as _, Result};
+use anyhow::{Context as _, Result, ensure};
 use async_trait::async_trait;
 
 use crate::{
@@ -110,6 +110,11 @@ pub(super) async fn happen(site: &mut Site, event: &RecoveryEvent, topics: &[&dy
         RecoveryEvent::Restore => go_back(site, WayBack::Restore, topics).await?,
         RecoveryEvent::CopyBack => go_back(site, WayBack::Copy, topics).await?,
         RecoveryEvent::Resume { force } => site.resume_site(force).await?,
+        RecoveryEvent::Adopt { expected } => {
+            site.world.recovery.adopts = true;
+            let adopted = runbook::adopt_running_instances(site).await?;
+            ensure!(expected.is_none_or(|expected| expected == adopted), "{adopted} instances are adopted");
+        }
         RecoveryEvent::Recover => runbook::decide_about_all_hosts(site).await?,
         RecoveryEvent::LoseDatabase { ref hosts } => lose_database(site, hosts, topics).await?,
     }

@@ -1,12 +1,12 @@
 //! What an operator does after a restore, as docs/recovery.md says.
 
-use std::time::Duration;
+use std::{collections::BTreeSet, time::Duration};
 
 use anyhow::Result;
 use app::Interlock;
 use proto::{
     common::InstanceId,
-    site::{PassInterlockRequest, site_server::Site as _},
+    site::{AdoptInstancesRequest, PassInterlockRequest, site_server::Site as _},
 };
 use tonic::Request;
 
@@ -108,6 +108,44 @@ async fn pass_database(site: &mut Site, at: usize) -> Result<()> {
     site.request(&what, async move { operators.pass_interlock(Request::new(request)).await }).await
 }
 
+/// Adopts the lost instances whose systems run, as their tenants or their consoles say. Returns how many that were.
+pub(super) async fn adopt_running_instances(site: &mut Site) -> Result<usize> {
+    let Some(careless) = site.careless.as_ref().filter(|_| site.world.recovery.adopts) else { return Ok(0) };
+    let lost = careless.running().filter(|(_, rental)| rental.is_forgotten).map(|(_, rental)| rental.host);
+    let running = BTreeSet::from_iter(lost.filter(|at| site.running_system(*at).is_some()));
+    let known = running.into_iter().filter(|at| !site.fenced_dpus(*at).is_empty());
+    let hosts = Vec::from_iter(known.map(|at| site.hosts[at].name.clone()));
+    if hosts.is_empty() {
+        return Ok(0);
+    }
+    // A year's operator repeats no lost rollout first, so the walls of the backup come back in any case.
+    let request = Request::new(AdoptInstancesRequest { hosts, force: true, ..Default::default() });
+    let operators = site.controller.operators.clone();
+    let Some(answer) = tenants::ask(site, "an operator adopts instances", operators.adopt_instances(request)).await?
+    else {
+        return Ok(0);
+    };
+    let mut adopted = 0;
+    for adoption in answer.adoptions {
+        if !adoption.refusal.is_empty() {
+            site.say(&format!("the instance on {} is not adopted", adoption.host), &adoption.refusal);
+            site.count("adoptions refused");
+            continue;
+        }
+        site.say(&format!("the instance on {} is adopted", adoption.host), "");
+        site.count("instances adopted");
+        if let Some(rental) = site.careless.as_mut().and_then(|all| all.rentals.get_mut(&adoption.instance_id)) {
+            rental.is_forgotten = false;
+        }
+        adopted += 1;
+    }
+    if adopted > 0 {
+        site.read_truth().await?;
+        tenants::read_back(site).await?;
+    }
+    Ok(adopted)
+}
+
 pub(super) async fn decide_about_all_hosts(site: &mut Site) -> Result<()> {
     for at in 0..site.hosts.len() {
         decide_about_host(site, at).await?;
@@ -122,6 +160,7 @@ pub(super) async fn decide_about_host(site: &mut Site, at: usize) -> Result<()> 
     if site.controller.store.paused_since().is_some() && site.truth.host(&site.hosts[at].id).is_none() {
         site.add_again(at).await?;
     }
+    adopt_running_instances(site).await?;
     let stored = site.truth.host(&site.hosts[at].id).and_then(|record| Some(record.instance.as_ref()?.id));
     let Some(careless) = &mut site.careless else { return Ok(()) };
     for rental in careless.rentals.values_mut().filter(|rental| rental.host == at && rental.is_forgotten) {

@@ -55,6 +55,13 @@ use crate::{
 
 pub(super) use servers::GRACE_PERIOD_SECONDS;
 
+/// Tenants and operators read what the site has of theirs, after a restore or an adoption.
+pub(super) async fn read_back(site: &mut Site) -> Result<()> {
+    operator::read_quarantines_back(site).await;
+    networks::read_back(site).await?;
+    look(site).await
+}
+
 pub(super) struct Tenants;
 
 #[async_trait(?Send)]
@@ -78,10 +85,8 @@ impl Topic for Tenants {
         site.world.tenants.last_probes = Freshness::default();
         site.world.tenants.reported_broken.clear();
         site.world.tenants.new_nameservers.clear();
-        operator::read_quarantines_back(site).await;
         servers::forget_open_requests(site);
-        networks::read_back(site).await?;
-        look(site).await
+        read_back(site).await
     }
 
     fn troubles(&self) -> &'static [Kind<Trouble>] {

@@ -200,6 +200,7 @@ pub(super) async fn read_back(site: &mut Site) -> Result<()> {
     }
     for shown in list_servers(site).await? {
         site.world.tenants.change(&shown.id, |server| {
+            short(&shown.vpc).clone_into(&mut server.vpc);
             server.group = unless_empty(&shown.security_group);
             server.partition = unless_empty(&shown.partition);
         });

@@ -1,7 +1,4 @@
 title: After a restore, an instance is ready while its host is left in the installer
-shows:
-  - check: ready
-    says: ["is ready, but its host runs the site's image", "after the database has gone back during its installation"]
 events:
   - tenants: {do: create_server, tenant: amber, name: a, host: 6, image: true}
   - rest
