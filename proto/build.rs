@@ -89,6 +89,8 @@ fn main() -> Result<(), Box<dyn Error>> {
         .field_attribute("forge.DpuHoldings.filters", "#[serde(skip_serializing_if = \"Option::is_none\")]")
         .field_attribute("forge.DpuHoldings.config", "#[serde(skip)]")
         .field_attribute("has_crashed_on_probation", "#[serde(skip_serializing_if = \"std::ops::Not::not\")]")
+        .field_attribute("tenants.Server.installed", "#[serde(skip_serializing_if = \"Option::is_none\")]")
+        .field_attribute("not_installed", "#[serde(skip_serializing_if = \"Vec::is_empty\")]")
         .field_attribute("unknown_fields", "#[serde(skip)]")
         .field_attribute("site.WorkArgument.value", "#[serde(flatten)]")
         .field_attribute("site.WorkReport.report", "#[serde(flatten)]")

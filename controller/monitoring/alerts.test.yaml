@@ -64,6 +64,16 @@ tests:
     exp_samples:
     - {labels: '{instance="old"}', value: 1}
     - {labels: '{instance="none"}', value: 1}
+- name: only a reservation that stays short is an alert
+  interval: 1m
+  input_series:
+  - {series: 'site_controller_reservation_hosts_missing{reservation="short",tenant="a"}', values: 2x40}
+  - {series: 'site_controller_reservation_hosts_missing{reservation="mended",tenant="a"}', values: 2x10 0x29}
+  promql_expr_test:
+  - expr: count by (reservation) (ALERTS{alertstate="firing",alertname="ReservationShort"})
+    eval_time: 35m
+    exp_samples:
+    - {labels: '{reservation="short"}', value: 1}
 - name: a host that stays in a circle pages
   interval: 1m
   input_series:

@@ -156,6 +156,14 @@ groups:
       runbook_url: file:///usr/share/doc/site-controller/docs/alerts.md#hostswithheld
       summary: "{{ $value }} free hosts cannot be allocated"
       description: "`sitectl host list --trouble unallocatable --group-by reason` shows the reasons."
+  - alert: ReservationShort
+    expr: site_controller_reservation_hosts_missing > 0
+    for: 30m
+    labels: {severity: warning}
+    annotations:
+      runbook_url: file:///usr/share/doc/site-controller/docs/alerts.md#reservationshort
+      summary: "The reservation {{ $labels.reservation }} of {{ $labels.tenant }} lacks {{ $value }} hosts"
+      description: "`sitectl capacity` shows where hosts are out of service."
   - alert: RentedHostsCritical
     expr: site_controller_rented_hosts_critical - site_controller_rented_hosts_critical_suppressed > 0
     for: 2m

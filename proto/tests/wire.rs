@@ -75,6 +75,7 @@ const ACTUAL_STATUS: &[&str] = &[
     "field forge.InstanceActualStatus 3 conditions string repeated",
     "field forge.InstanceActualStatus 4 addresses string repeated",
     "field forge.InstanceActualStatus 5 public_addresses string repeated",
+    "field forge.InstanceActualStatus 6 not_installed string repeated",
 ];
 /// What this product adds to make DPUs poll at once.
 const NOTIFICATIONS: &[&str] = &[

@@ -7,7 +7,7 @@ use std::{
     sync::Arc,
 };
 
-use fleet::SiteCache;
+use fleet::{Instance, SiteCache};
 use store::{Author, DirtyHosts, Store, StoreError, Tx};
 
 /// Where changes are made, and on whose behalf.
@@ -70,6 +70,15 @@ impl<'a, E: From<StoreError>> Change<'a, E> {
     pub(crate) fn batched(mut self) -> Self {
         self.tx.batch_rows();
         self
+    }
+
+    /// Removes an instance as if its release had finished. Only a trial may do that, since it is never committed.
+    pub(crate) async fn suppose_released(&mut self, instance: &Instance) -> Result<(), StoreError> {
+        if !self.is_trial {
+            let fault = "the change is no trial".to_owned();
+            return Err(StoreError::Failed { doing: "supposing that a release has finished", fault });
+        }
+        self.tx.discard_instance(instance).await
     }
 
     /// Commits with the audit event of the author, and has the reconciler decide every host that has changed.

@@ -68,6 +68,7 @@ pub use records::{ClientKind, Deletion, Lease, VpcDns};
 pub use records::{ClockReading, Skew, UsageClock};
 pub use records::{DatabaseTrust, Found, SYSTEM_DISK, TypedFinding, UnreadableFinding};
 pub use records::{Enforced, Holding, Holdings, HoldingsTable, SinceBackup};
+pub use records::{INSTALLED_SYSTEM, Reservation, SYSTEM_DISK_LOST, WAS_READY};
 pub use records::{ImageUrl, InstallSource, InstallStage, Installation, disk_label_choice};
 pub use records::{Interruption, Interruptions};
 pub use tenant_name::TenantName;

@@ -24,13 +24,13 @@ pub(crate) enum TokenCommand {
     Create {
         /// Its name; audit events show it as `token:NAME`
         name: String,
-        /// What its holder may do; not needed with --tenant, or with credentials that are bound to a tenant
+        /// What its holder may do; for a tenant it is `tenant` by default, or `viewer`, which only reads
         #[arg(long, value_parser = PossibleValuesParser::new(TokenRole::ALL.map(TokenRole::name)))]
         role: Option<String>,
         /// For a service: an action whose work orders it may take, e.g. `dpf.*`; can be repeated
         #[arg(long = "action", value_name = "ACTION", required_if_eq("role", "service"))]
         actions: Vec<String>,
-        /// The only tenant that it acts for and sees; implies --role tenant
+        /// The only tenant that it acts for and sees
         #[arg(long, value_parser = clap::builder::NonEmptyStringValueParser::new())]
         tenant: Option<String>,
         /// How long it is valid, up to 365d; 30d by default

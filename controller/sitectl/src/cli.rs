@@ -64,6 +64,12 @@ pub(super) enum Command {
     /// Tenants, their quotas and their address blocks
     #[command(subcommand)]
     Tenant(tenant::TenantCommand),
+    /// Hosts that are kept for a tenant, by their number
+    #[command(subcommand)]
+    Reservation(crate::reservation::ReservationCommand),
+    /// Counts the hosts by type and rack: rented, reserved, free, being released and out of service; also as CSV
+    #[command(after_help = "Example:\n  sitectl capacity -o csv")]
+    Capacity,
     /// The released spelling of some verbs of `instance`
     #[command(subcommand, hide = true)]
     Server(server::ServerCommand),
@@ -172,8 +178,11 @@ impl Cli {
         let is_list = words.ends_with(" list");
         let refusal = match self.output {
             Format::Name if !is_list => "name is for `host list` and every other `list`",
-            Format::Csv if !is_list && !matches!(words, "host wipes" | "tenant usage") => {
-                "csv and name are for `host list` and every other `list`, csv also for `host wipes` and `tenant usage`"
+            Format::Csv
+                if !is_list && !matches!(words, "host wipes" | "tenant usage" | "capacity" | "instance types") =>
+            {
+                "csv and name are for `host list` and every other `list`, csv also for `host wipes`, `tenant usage`, \
+                 `instance types` and `capacity`"
             }
             Format::Dot | Format::Svg | Format::Mermaid if words != "rules graph" => {
                 "dot, svg and mermaid are for `rules graph`"

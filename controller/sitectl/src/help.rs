@@ -31,7 +31,7 @@ const GROUPS: &[Group] = &[
     Group { heading: "authors of rules", commands: "rules" },
     Group {
         heading: "administrators of the site",
-        commands: "init tenant token pki backup restore resume retention driver",
+        commands: "init tenant reservation capacity token pki backup restore resume retention driver",
     },
     Group { heading: "your shell", commands: "completions man" },
 ];

@@ -154,12 +154,12 @@ pub(crate) enum InstanceCommand {
         #[command(flatten)]
         consent: Consent,
     },
-    /// Shows an instance and its network
+    /// Shows everything about an instance
     #[command(after_help = "Example:\n  sitectl instance show web")]
     Show {
         #[command(flatten)]
         instance: One,
-        /// Shows its power, labels, image, keys and placement instead
+        /// Shows it as the API's server, with its field names in JSON
         #[arg(long, conflicts_with = "wait_for")]
         details: bool,
         /// Waits until the instance is in this state
@@ -190,7 +190,7 @@ pub(crate) enum InstanceCommand {
     /// Checks whether an instance can reach another instance or an address, and shows the deciding rule
     Reach(reach::ReachArgs),
     /// Lists instances
-    #[command(after_help = "Example:\n  sitectl instance list --tenant acme --details")]
+    #[command(after_help = "Example:\n  sitectl instance list --tenant acme")]
     List(list::List),
     /// Takes back running instances that a restored or lost database lacks, without interrupting them
     #[command(after_help = "Examples:\n  sitectl instance adopt --all --dry-run\n  sitectl instance adopt host-3")]
@@ -448,7 +448,13 @@ async fn until(
                 let why = why.map(|details| format!(": {details}")).unwrap_or_default();
                 return Err(Failure::NotFound(format!("instance {} is gone{why}", id.value)));
             }
-            let view = view(controller, found.unwrap_or_default()).await?;
+            if state == "terminating" && wanted != "terminated" {
+                return Err(Failure::Refused(format!(
+                    "instance {} is being deleted, and will not be {wanted}",
+                    id.value
+                )));
+            }
+            let view = view_with_host(controller, found.unwrap_or_default()).await?;
             if wanted == "ready"
                 && let Some(failure) = view.failed_installation()
             {
@@ -467,6 +473,16 @@ async fn until(
 }
 
 async fn view(controller: &mut Controller, instance: forge::Instance) -> Result<View, Failure> {
+    let server = match controller.site.get_server(reference(&instance)).await {
+        Ok(server) => Some(server.into_inner()),
+        // The instance is gone, or the controller is of a release without servers.
+        Err(status) if matches!(status.code(), tonic::Code::NotFound | tonic::Code::Unimplemented) => None,
+        Err(status) => return Err(controller.failure()(status)),
+    };
+    Ok(view_with_host(controller, instance).await?.with_names(server))
+}
+
+async fn view_with_host(controller: &mut Controller, instance: forge::Instance) -> Result<View, Failure> {
     let host = controller.readable_host(&instance.machine_id.clone().unwrap_or_default().id).await?;
     Ok(View::new(instance, host.as_ref()))
 }

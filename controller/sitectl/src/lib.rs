@@ -47,6 +47,7 @@ mod profile;
 mod public_address;
 mod purpose;
 mod question;
+mod reservation;
 mod retention;
 mod retry;
 mod rollout;
@@ -112,6 +113,8 @@ async fn run(cli: Cli) -> Result<String, Failure> {
         Command::Vpc(command) => vpc::run(command, connect().await?, format).await,
         Command::Segment(command) => segment::run(command, connect().await?, format).await,
         Command::Tenant(command) => tenant::run(command, connect().await?, format).await,
+        Command::Reservation(command) => reservation::run(command, connect().await?, format).await,
+        Command::Capacity => reservation::capacity(connect().await?, format).await,
         Command::Server(command) => server::run(command, connect().await?, format).await,
         Command::Image(command) => image::run(command, connect().await?, format).await,
         Command::SshKey(command) => ssh_key::run(command, connect().await?, format).await,

@@ -57,7 +57,7 @@ pub(crate) enum Format {
     Json,
     /// The same document as YAML.
     Yaml,
-    /// Comma-separated values, for every `list`, `host wipes` and `tenant usage`.
+    /// Comma-separated values, for every `list`, `host wipes`, `tenant usage`, `instance types` and `capacity`.
     Csv,
     /// One name per line, for every `list`.
     Name,
@@ -123,6 +123,15 @@ impl Listing {
     /// Sets what `--output name` prints in place of the first column.
     pub(crate) fn named(self, names: Vec<String>) -> Self {
         Self { names, ..self }
+    }
+
+    /// Leaves a column out.
+    pub(crate) fn without(mut self, header: &str) -> Self {
+        if let Some(place) = self.headers.iter().position(|own| *own == header) {
+            self.headers.remove(place);
+            self.rows.iter_mut().for_each(|row| drop(row.remove(place)));
+        }
+        self
     }
 
     /// Adds a text on a new line below the table. The formats for programs leave it out.

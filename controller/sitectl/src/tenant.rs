@@ -156,6 +156,7 @@ fn show(tenant: &Tenant) -> String {
         ("tenant", tenant.name.clone()),
         ("created", clock(&tenant.created_at)),
         ("hosts", counts(&tenant.hosts, "0")),
+        ("being released", counts(&tenant.releasing, "")),
         ("GPUs", tenant.gpus.to_string()),
         ("quota", counts(&tenant.quota, "unlimited")),
         ("public address quota", tenant.public_address_quota.to_string()),
@@ -176,9 +177,9 @@ fn list(tenants: &[Tenant]) -> Listing {
 }
 
 fn usage(records: &[UsageRecord], format: Format) -> Result<String, Failure> {
-    let row = |one: &UsageRecord, time: fn(&str) -> String, length: String| {
-        let [from, to] =
-            [&one.created_at, &one.released_at].map(|at| if at.is_empty() { String::new() } else { time(at) });
+    let row = |one: &UsageRecord, time: fn(&str) -> String, length: fn(u64) -> String| {
+        let [from, to, first_ready] = [&one.created_at, &one.released_at, &one.first_ready_at]
+            .map(|at| if at.is_empty() { String::new() } else { time(at) });
         [
             one.tenant.clone(),
             one.name.clone(),
@@ -186,17 +187,43 @@ fn usage(records: &[UsageRecord], format: Format) -> Result<String, Failure> {
             one.gpus.to_string(),
             from,
             to,
-            length,
+            length(one.seconds),
             one.instance_id.clone(),
+            first_ready,
+            one.reserved_hosts.to_string(),
+            length(one.reserved_seconds),
         ]
     };
     if format == Format::Csv {
-        let header = ["tenant", "name", "type", "gpus", "created_at", "released_at", "seconds", "instance_id"];
-        let rows = records.iter().map(|one| row(one, str::to_owned, one.seconds.to_string()));
+        let header = [
+            "tenant",
+            "name",
+            "type",
+            "gpus",
+            "created_at",
+            "released_at",
+            "seconds",
+            "instance_id",
+            "first_ready_at",
+            "reserved_hosts",
+            "reserved_seconds",
+        ];
+        let rows = records.iter().map(|one| row(one, str::to_owned, |seconds| seconds.to_string()));
         return csv(std::iter::once(header.map(str::to_owned)).chain(rows).map(Vec::from));
     }
-    let hours =
-        |one: &UsageRecord| format!("{:.2}", std::time::Duration::from_secs(one.seconds).as_secs_f64() / 3_600.0);
-    let (headers, rows) = (["TENANT", "NAME", "TYPE", "GPUS", "CREATED", "RELEASED", "HOURS", "ID"], records.iter());
-    format.answer(&records, |_| table(headers, rows.map(|one| row(one, clock, hours(one))).collect(), "no usage"))
+    let hours = |seconds| format!("{:.2}", std::time::Duration::from_secs(seconds).as_secs_f64() / 3_600.0);
+    let headers = [
+        "TENANT",
+        "NAME",
+        "TYPE",
+        "GPUS",
+        "CREATED",
+        "RELEASED",
+        "HOURS",
+        "ID",
+        "FIRST READY",
+        "RESERVED HOSTS",
+        "RESERVED HOURS",
+    ];
+    format.answer(&records, |_| table(headers, records.iter().map(|one| row(one, clock, hours)).collect(), "no usage"))
 }

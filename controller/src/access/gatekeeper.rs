@@ -110,7 +110,12 @@ impl Gatekeeper {
             let too_many = |rate| retry_after(SHORTEST_WAIT, format!("{role} may make {rate} calls a second: wait"));
             self.rates.take(name, Instant::now()).map_err(too_many)?;
         }
-        if role.has(permission_for(path)) {
+        let permission = permission_for(path);
+        let only_reads = matches!(&token, Some(Credentials::Token(token)) if token.role == fleet::TokenRole::Viewer);
+        if only_reads && role.is_for_tenants() && !Role::Viewer.has(permission) {
+            return Err(Status::permission_denied(format!("this token of {role} only reads, and may not call {path}")));
+        }
+        if role.has(permission) {
             Ok((role, token))
         } else {
             Err(Status::permission_denied(format!("{role} may not call {path}")))

@@ -13,7 +13,7 @@ use app::{
 use fleet::{HostRecord, natural_key};
 use proto::{
     site::{HostSummary, ListHostsRequest},
-    tenants::{InstanceType, ListTenantsRequest, Tenant},
+    tenants::{InstanceType, ListTenantsRequest, RackCapacity, Tenant},
 };
 use rules::RuleSet;
 use serde::Serialize;
@@ -42,6 +42,7 @@ pub(super) struct Census {
     /// Hosts without a rack are under the empty name.
     pub(super) racks: BTreeMap<String, RackCount>,
     pub(super) types: Vec<InstanceType>,
+    pub(super) capacity: Vec<RackCapacity>,
     pub(super) tenants: Vec<Tenant>,
     /// An interlock holds so many hosts.
     pub(super) held_hosts: u64,
@@ -122,6 +123,7 @@ impl Census {
             census.add(host, &record, &rules, affected);
         }
         census.types = ops.recount_instance_types(&viewer()).await.map_err(site_status)?;
+        census.capacity = ops.capacity_report(&viewer()).await.map_err(site_status)?;
         let tenants = ops.tenants_detailed(&viewer(), &ListTenantsRequest::default()).await;
         census.tenants = tenants.map_err(site_status)?.tenants;
         for hosts in census.groups.values_mut() {

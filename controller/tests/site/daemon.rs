@@ -96,6 +96,7 @@ async fn metrics_tell_hosts_calls_and_rules() {
                 "work_orders_open",
                 "certificate_expires_in_seconds",
                 "backup_age_seconds",
+                "reservation_hosts_missing",
             ];
             let short = name.trim_start_matches("site_controller_");
             // This site has neither management DHCP nor InfiniBand, and reads neither sensors nor firmware.

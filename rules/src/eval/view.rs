@@ -164,6 +164,17 @@ impl RuleSet {
     /// might hide such an alert, so it counts as one.
     #[must_use]
     pub fn prevented_by(&self, what: Prevented, snapshot: &Snapshot) -> Option<(HealthAlert, &str)> {
+        self.prevented_by_one_of(what, snapshot, |_| true)
+    }
+
+    /// Works like [`Self::prevented_by`], but looks only at the alerts that `counts` selects.
+    #[must_use]
+    pub fn prevented_by_one_of(
+        &self,
+        what: Prevented,
+        snapshot: &Snapshot,
+        counts: impl Fn(&HealthAlert) -> bool,
+    ) -> Option<(HealthAlert, &str)> {
         let env = self.env(snapshot);
         let alerts = self.reports.merged_alerts(ReportRef { report: self.views.judged_by?, dpu: None }, &env);
         let classes: Vec<&str> = self.classifications_preventing(what).collect();
@@ -173,7 +184,7 @@ impl RuleSet {
             let alert = HealthAlert { id: "HealthUnknown".into(), message: message.into(), ..HealthAlert::default() };
             return Some((alert, *classes.first()?));
         };
-        alerts.into_iter().find_map(|alert| {
+        alerts.into_iter().filter(counts).find_map(|alert| {
             let class = *classes.iter().find(|class| alert.classifications.iter().any(|has| has == **class))?;
             Some((alert, class))
         })

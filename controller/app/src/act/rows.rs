@@ -159,6 +159,7 @@ impl Rows {
                 let installs = request.is_some_and(|request| request.argument(Request::FOR_BOOT_SERVICE).is_some());
                 // The tenant may have changed the image while the BMC restarted the host.
                 let record = &tx.host_record(&host.id).await?;
+                tx.remove_finding(&host.id, fleet::INSTALLED_SYSTEM.id()).await?;
                 let instance = record.instance.as_ref();
                 if let Some(next) = instance.filter(|_| installs).and_then(|one| Installation::requested(one, now)) {
                     tx.begin_or_end_installation(record, &next, now).await?;

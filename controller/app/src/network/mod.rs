@@ -25,7 +25,7 @@ pub(crate) use claims::{SiteClaims, claims_of_expected_hosts};
 pub use dpu_addresses::give_dpu_addresses;
 pub(crate) use holdings::{dpu_name, rivals_of_vpc};
 pub use pools::PoolError;
-pub(crate) use prefix_choice::choose_prefix_with_room;
+pub(crate) use prefix_choice::{choose_prefix_with_room, count_free_addresses};
 pub(crate) use security::rename_security_group;
 pub use security::{
     SecurityGroupError, attach_security_group, check_security_group, delete_security_group, put_security_group,

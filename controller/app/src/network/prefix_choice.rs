@@ -41,12 +41,25 @@ pub(crate) async fn choose_prefix_with_room(
     Ok(())
 }
 
+/// Returns how many more servers a VPC has addresses for, up to `limit`.
+pub(crate) async fn count_free_addresses(tx: &mut Tx, vpc: &Vpc, limit: usize) -> Result<usize, StoreError> {
+    let mut free = 0;
+    for prefix in vpc.live_prefixes() {
+        free += room_in(tx, vpc, prefix, limit - free).await?;
+    }
+    Ok(free)
+}
+
 async fn has_room(tx: &mut Tx, vpc: &Vpc, prefix: &VpcPrefix) -> Result<bool, StoreError> {
+    Ok(room_in(tx, vpc, prefix, 1).await? > 0)
+}
+
+/// A host needs an address of each family that its prefix has.
+async fn room_in(tx: &mut Tx, vpc: &Vpc, prefix: &VpcPrefix, limit: usize) -> Result<usize, StoreError> {
+    let mut room = limit;
     for net in prefix.nets() {
         let usable = Attachment::of(vpc, prefix).usable(net);
-        if free_addresses(tx, net, &usable, &[], 1).await?.is_empty() {
-            return Ok(false);
-        }
+        room = free_addresses(tx, net, &usable, &[], room).await?.len();
     }
-    Ok(true)
+    Ok(room)
 }

@@ -135,11 +135,11 @@ pub enum Permission {
 }
 
 impl Role {
-    /// The role that an API token gives.
+    /// The role that an API token gives. A viewer of one tenant has that tenant's role, which [`Caller::may`] narrows.
     #[must_use]
     pub fn of_token(token: &ApiToken) -> Self {
         match token.role {
-            TokenRole::Viewer => Self::Viewer,
+            TokenRole::Viewer => token.tenant.as_deref().map_or(Self::Viewer, |name| Self::OfTenant(name.into())),
             TokenRole::Operator => Self::Operator,
             TokenRole::Tenant => token.tenant.as_deref().map_or(Self::Tenant, |name| Self::OfTenant(name.into())),
             TokenRole::Observer => Self::Observer,
@@ -282,9 +282,21 @@ impl Caller {
         self.author().map(|author| author.name.clone()).unwrap_or_default()
     }
 
-    /// Refuses a caller whose role lacks a permission. Each operation begins with this.
+    /// Returns true for a viewer, of the site or of one tenant. It changes nothing, and reads no secrets.
+    #[must_use]
+    pub fn only_reads(&self) -> bool {
+        self.role == Role::Viewer || self.token().is_some_and(|token| token.role == TokenRole::Viewer)
+    }
+
+    /// Returns true if the caller has a permission.
+    #[must_use]
+    pub fn may(&self, permission: Permission) -> bool {
+        self.role.has(permission) && (!self.only_reads() || Role::Viewer.has(permission))
+    }
+
+    /// Refuses a caller that lacks a permission. Each operation begins with this.
     pub fn require(&self, permission: Permission) -> Result<(), OpError> {
-        if self.role.has(permission) {
+        if self.may(permission) {
             Ok(())
         } else {
             Err(OpError::PermissionDenied(format!("{self} lacks the permission {permission:?}")))

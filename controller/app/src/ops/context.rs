@@ -7,7 +7,7 @@ use store::{Author, DirtyHosts, Reserve, Store};
 use tokio::sync::Mutex;
 
 use super::{
-    caller::{Caller, Permission, Role},
+    caller::{Caller, Permission},
     disk_share::check_disk_share,
     error::OpError,
     host_claims::HostClaims,
@@ -198,7 +198,7 @@ pub(super) type Change<'a> = change::Change<'a, OpError>;
 
 /// On whose behalf a caller changes the site. A viewer is refused, also if an operation requires the wrong permission.
 pub(super) fn author_of_change(caller: &Caller) -> Result<Option<&Author>, OpError> {
-    if *caller.role() == Role::Viewer {
+    if caller.only_reads() {
         return Err(OpError::PermissionDenied(format!("{caller} changes nothing")));
     }
     Ok(caller.author())

@@ -1,7 +1,7 @@
 //! Tells a client what a request would get, and changes nothing.
 //!
 //! The request goes through its own operation, whose transaction is rolled back, so no second list of checks can differ
-//! from the first. Only servers have a check of their own, because their hosts may not be free yet.
+//! from the first. For servers and VPCs, that transaction first finishes the releases that will end by themselves.
 
 use proto::site::{RequestCheck, request_check::Request};
 
@@ -9,6 +9,7 @@ use super::{
     caller::Caller,
     context::Operations,
     detailed_error::{DetailedError, invalid_field},
+    networks::deletions_ahead::VpcPremises,
 };
 
 impl Operations {
@@ -16,6 +17,13 @@ impl Operations {
     pub async fn check_request(&self, caller: &Caller, check: RequestCheck) -> Result<Option<String>, DetailedError> {
         let caller = &caller.on_trial();
         let mut warning = None;
+        if !check.replaced_vpc.is_empty() && !matches!(check.request, Some(Request::Vpc(_))) {
+            return Err(invalid_field("replaced_vpc", "needs `vpc`"));
+        }
+        if check.servers_in_vpc > 0 && !matches!(check.request, Some(Request::Vpc(_))) {
+            return Err(invalid_field("servers_in_vpc", "needs `vpc`"));
+        }
+        let premises = VpcPremises { replaced: &check.replaced_vpc, servers: check.servers_in_vpc as usize };
         match check.request.ok_or_else(|| invalid_field("request", "is missing"))? {
             Request::Servers(servers) => {
                 Box::pin(self.check_servers(caller, &servers)).await?;
@@ -25,7 +33,7 @@ impl Operations {
                 warning = self.image_warning(caller, &image);
                 Box::pin(self.put_image_detailed(caller, image)).await?;
             }
-            Request::Vpc(vpc) => drop(Box::pin(self.create_vpc_detailed(caller, &vpc)).await?),
+            Request::Vpc(vpc) => Box::pin(self.check_vpc(caller, &vpc, premises)).await?,
             Request::SecurityGroup(group) => drop(Box::pin(self.put_security_group_detailed(caller, group)).await?),
             Request::SshKey(key) => drop(Box::pin(self.put_ssh_key_detailed(caller, key)).await?),
             Request::PublicAddress(address) => drop(Box::pin(self.create_public_address(caller, &address)).await?),

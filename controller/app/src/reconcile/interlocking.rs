@@ -197,6 +197,17 @@ pub(super) fn boot_hold(
     tenant_hold(record, &intent, circumstances)
 }
 
+/// Returns the value to store of whether the instance has been ready, if that changes. An instance that was handed over
+/// under an earlier release gets none, since nobody knows when it was first ready.
+fn new_readiness(context: &Context, record: &HostRecord, rules: &RuleSet, has_new_tenancy: bool) -> Option<bool> {
+    let is_ready = || rules.tenant_sees(&context.snapshot(record)).0 == rules::TenantState::Ready;
+    match fleet::WAS_READY.of(record) {
+        Some(found) if !found.value && is_ready() => Some(true),
+        None if has_new_tenancy && Tenancy::for_host(record) == Ok(None) => Some(is_ready()),
+        _ => None,
+    }
+}
+
 /// Stores what has changed of the host's tenancy, and ends a doubt that its DPUs have settled. True if it has written.
 pub(super) async fn update_findings(
     context: &Context,
@@ -206,10 +217,14 @@ pub(super) async fn update_findings(
     let tenancy = Tenancy::due(record, rules, || context.snapshot(record));
     let is_settled = is_doubt_settled(record);
     let has_started = tenant_system::may_have_started(record, rules, || context.snapshot(record));
-    if tenancy.is_none() && !is_settled && !has_started {
+    let was_ready = new_readiness(context, record, rules, tenancy.is_some());
+    if tenancy.is_none() && !is_settled && !has_started && was_ready.is_none() {
         return Ok(false);
     }
     let mut tx = context.store.write().await?;
+    if let Some(was_ready) = was_ready {
+        tx.put_finding(&record.host.id, &fleet::WAS_READY.finding(&was_ready, Timestamp::now())).await?;
+    }
     if let Some(tenancy) = tenancy {
         tx.put_finding(&record.host.id, &tenancy.finding(Timestamp::now())).await?;
     }

@@ -97,8 +97,7 @@ pub(super) fn availability(
 
 /// True if the host's label `reserved` names another tenant. Lists ask for no tenant, and so show such a host as free.
 pub(crate) fn is_reserved_against(host: &HostRecord, tenant: &TenantName) -> bool {
-    let reserved_for = host.host.value_of("reserved").unwrap_or_default();
-    !reserved_for.is_empty() && !tenant.is(reserved_for)
+    host.host.reserved_for().is_some_and(|owner| !tenant.is(owner))
 }
 
 /// Why a host that is free cannot be allocated. This runs with each decision, so it asks the rules for their decisions

@@ -46,6 +46,8 @@ pub(super) struct CachedHosts {
     pub with_fenced_dpu: HashSet<MachineId>,
     /// Hosts that were given back as broken.
     pub with_reported_issue: HashSet<MachineId>,
+    /// The number of hosts without an instance, by the tenant that their label `reserved` names.
+    pub labelled_vacancies: HashMap<String, u32>,
     /// The state of each host that was granted an update slot.
     pub with_update_slot: HashMap<MachineId, StatePath>,
     /// The state of each host that an operator has turned off. Its work rests, so it takes no update slot.
@@ -104,6 +106,7 @@ impl CachedHosts {
             }
         }
         self.rentals.replace(former.as_deref(), record.as_deref());
+        self.replace_labelled_vacancy(former.as_deref(), record.as_deref());
         self.replace_unique(host, former.as_deref(), record.as_deref());
         let [before, after] = [&former, &record].map(|record| record.as_ref()?.instance.as_ref());
         self.users.replace(host, before, after);
@@ -144,6 +147,23 @@ impl CachedHosts {
         let named = NamedHost { record: Arc::clone(&record), keys: SearchKeys::of(&record) };
         self.by_name.insert(record.host.name.clone(), named);
         self.records.insert(host.clone(), record);
+    }
+
+    fn replace_labelled_vacancy(&mut self, former: Option<&HostRecord>, new: Option<&HostRecord>) {
+        fn tenant_of(record: &HostRecord) -> Option<&str> {
+            if record.instance.is_none() { record.host.reserved_for() } else { None }
+        }
+        if let Some(tenant) = former.and_then(tenant_of)
+            && let Some(hosts) = self.labelled_vacancies.get_mut(tenant)
+        {
+            *hosts -= 1;
+            if *hosts == 0 {
+                self.labelled_vacancies.remove(tenant);
+            }
+        }
+        if let Some(tenant) = new.and_then(tenant_of) {
+            *self.labelled_vacancies.entry(tenant.to_owned()).or_default() += 1;
+        }
     }
 
     /// Returns the former one.

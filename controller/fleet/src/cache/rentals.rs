@@ -15,6 +15,8 @@ use crate::{
 pub struct Rented {
     /// The number of its hosts, by the type that they had when they were allocated.
     pub hosts: BTreeMap<String, u32>,
+    /// So many of those are being released.
+    pub releasing: BTreeMap<String, u32>,
     /// The GPUs in the inventories of these hosts.
     pub gpus: u64,
 }
@@ -27,6 +29,7 @@ pub(super) struct Rentals(HashMap<String, Rented>);
 struct Rental<'a> {
     tenant: &'a str,
     instance_type: &'a str,
+    is_released: bool,
     hardware: Option<&'a Finding>,
 }
 
@@ -36,6 +39,7 @@ impl<'a> Rental<'a> {
         Some(Self {
             tenant: &instance.tenant,
             instance_type: instance.instance_type_id.as_deref().unwrap_or(Tenant::UNTYPED),
+            is_released: instance.deletion_requested_at.is_some(),
             hardware: record.finding(&record.host.id, FindingId::HARDWARE),
         })
     }
@@ -64,9 +68,15 @@ impl Rentals {
         let rented = self.0.entry(rental.tenant.to_owned()).or_default();
         let gpus = HardwareSummary::gpus_of(record).unwrap_or_default();
         rented.gpus = rented.gpus.saturating_add_signed(i64::from(sign) * i64::from(gpus));
-        let hosts = rented.hosts.entry(rental.instance_type.to_owned()).or_default();
-        *hosts = hosts.saturating_add_signed(sign);
-        rented.hosts.retain(|_, hosts| *hosts > 0);
+        let add_to = |by_type: &mut BTreeMap<String, u32>| {
+            let hosts = by_type.entry(rental.instance_type.to_owned()).or_default();
+            *hosts = hosts.saturating_add_signed(sign);
+            by_type.retain(|_, hosts| *hosts > 0);
+        };
+        add_to(&mut rented.hosts);
+        if rental.is_released {
+            add_to(&mut rented.releasing);
+        }
         if rented.hosts.is_empty() {
             self.0.remove(rental.tenant);
         }

@@ -36,7 +36,7 @@ use crate::{
     ids::{InstanceId, VpcId},
     records::{
         Address, AppliedReport, Deletion, ExtensionService, FormerRoute, HostRecord, IbPartition, MachineAddress,
-        NamedItem, PoolId, PoolUsage, PublicAddress, Tenant, VpcDns,
+        NamedItem, PoolId, PoolUsage, PublicAddress, Reservation, Tenant, VpcDns,
     },
     search::{KeyQuery, Query, Ranking},
 };
@@ -60,6 +60,8 @@ pub struct SiteCache {
     pub partitions: Collection<IbPartition>,
     /// Tenants, by name.
     pub tenants: Collection<Tenant>,
+    /// Reservations, by name.
+    pub reservations: Collection<Reservation>,
     /// Images and SSH keys, by tenant.
     pub items: Collection<NamedItem>,
     /// The name servers and domains of the VPCs that have their own, by id.
@@ -410,6 +412,11 @@ impl SiteCache {
     pub fn hosts_with_reported_issues(&self) -> Vec<Arc<HostRecord>> {
         let known = self.read();
         known.with_reported_issue.iter().filter_map(|host| known.records.get(host).cloned()).collect()
+    }
+
+    /// Returns true if a host without an instance has the label `reserved` for this tenant.
+    pub fn has_labelled_vacancy(&self, tenant: &str) -> bool {
+        self.read().labelled_vacancies.contains_key(tenant)
     }
 
     /// Returns the records of the hosts that were granted a slot for an update or for periodic work, in any order.

@@ -16,7 +16,7 @@ pub struct ApiToken {
     /// For a service: the actions whose work it may do. A `*` at the end stands for any text.
     /// For a token that a tenant has created: [`Self::MAY_RENEW`] or [`Self::MAY_DELEGATE`].
     pub actions: Vec<String>,
-    /// For the role `tenant`: the only tenant that it acts for.
+    /// For the roles `tenant` and `viewer`: the only tenant that it acts for, or reads.
     pub tenant: Option<String>,
     /// The author who created it.
     pub created_by: String,
@@ -45,7 +45,9 @@ impl ApiToken {
     /// Returns true if it can create tokens that expire after it, on a site where tenants manage their tokens.
     #[must_use]
     pub fn is_renewable(&self) -> bool {
-        self.tenant.is_some() && self.actions.iter().all(|action| action == Self::MAY_RENEW)
+        self.role == TokenRole::Tenant
+            && self.tenant.is_some()
+            && self.actions.iter().all(|action| action == Self::MAY_RENEW)
     }
 
     /// Returns its name as its holder knows it, which is without the suffix `@TENANT`.

@@ -119,4 +119,10 @@ impl Host {
             None => self.operator_labels.get(key).or_else(|| self.labels.get(key)),
         }
     }
+
+    /// Returns the tenant that its label `reserved` names.
+    #[must_use]
+    pub fn reserved_for(&self) -> Option<&str> {
+        self.value_of("reserved").filter(|tenant| !tenant.is_empty())
+    }
 }

@@ -19,6 +19,10 @@ pub const SYSTEM_DISK: TypedFinding<SystemDisk> = TypedFinding::declare(
     End::Instance,
 );
 
+/// The instance is newer than a restored database, so nobody knows which disk has its system until an installation has written one.
+pub const SYSTEM_DISK_LOST: TypedFinding<bool> =
+    TypedFinding::declare(Stored::named("boot.system_disk_lost"), Repair::SetFlag, Times::None, End::Instance);
+
 /// No system of this instance has been installed or started yet.
 pub const NO_SYSTEM_YET: TypedFinding<InstanceId> = TypedFinding::declare(
     Stored::plain(FindingId::NO_SYSTEM_YET),

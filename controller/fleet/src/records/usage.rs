@@ -4,10 +4,22 @@ use std::time::Duration;
 
 use types::Timestamp;
 
-use super::{Finding, FindingId, Instance, Tenant};
+use super::{
+    Finding, FindingId, Instance, Tenant,
+    declaration::{End, Repair, Stored, Times},
+    typed_finding::TypedFinding,
+};
 use crate::ids::InstanceId;
 
-/// An instance's time.
+/// This is false from the hand-over on, and becomes true when the instance is first ready. The finding has that time.
+pub const WAS_READY: TypedFinding<bool> = TypedFinding::declare(
+    Stored::named("usage.was_ready"),
+    Repair::Discard("the usage record does not say when the instance was first ready"),
+    Times::None,
+    End::Instance,
+);
+
+/// An instance's time, or a reservation's.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Usage {
@@ -25,6 +37,10 @@ pub struct Usage {
     pub created_at: Timestamp,
     /// When its release was requested. What the site takes to end it does not count.
     pub released_at: Option<Timestamp>,
+    /// When the instance was first ready, by the wall clock, if that is known.
+    pub first_ready_at: Option<Timestamp>,
+    /// The size of the reservation. It is 0 for an instance.
+    pub reserved_hosts: u32,
 }
 
 impl Usage {
@@ -32,7 +48,17 @@ impl Usage {
     #[must_use]
     pub fn new(id: InstanceId, created_at: Timestamp) -> Self {
         let (name, tenant, instance_type) = Default::default();
-        Self { id, name, tenant, instance_type, gpus: 0, created_at, released_at: None }
+        Self {
+            id,
+            name,
+            tenant,
+            instance_type,
+            gpus: 0,
+            created_at,
+            released_at: None,
+            first_ready_at: None,
+            reserved_hosts: 0,
+        }
     }
 
     /// That of an instance so far.
@@ -46,6 +72,8 @@ impl Usage {
             gpus,
             created_at: instance.created_at,
             released_at: instance.deletion_requested_at,
+            first_ready_at: None,
+            reserved_hosts: 0,
         }
     }
 
@@ -53,7 +81,9 @@ impl Usage {
     #[must_use]
     pub fn by_usage_clock(instance: &Instance, gpus: u32, findings: &[Finding]) -> Self {
         let noted = |id| findings.iter().find(|finding| finding.is(id))?.value.as_u64().map(Timestamp::from_micros);
+        let ready = findings.iter().find(|finding| finding.is(WAS_READY.id()) && WAS_READY.decode(finding) == Ok(true));
         Self {
+            first_ready_at: ready.map(|finding| finding.at),
             created_at: noted(FindingId::USAGE_START).unwrap_or(instance.created_at),
             released_at: instance.deletion_requested_at.map(|at| noted(FindingId::USAGE_END).unwrap_or(at)),
             ..Self::of(instance, gpus)

@@ -59,6 +59,9 @@ pub(crate) struct FilterArgs {
     /// Only unassigned hosts that cannot be allocated
     #[arg(long)]
     not_allocatable: bool,
+    /// Only hosts that a tenant can get now, including those that are reserved for one
+    #[arg(long, conflicts_with = "not_allocatable")]
+    allocatable: bool,
     /// Only hosts of this tenant
     #[arg(long)]
     tenant: Option<String>,
@@ -104,6 +107,7 @@ impl From<FilterArgs> for ListHostsRequest {
             above_limit: args.above_limit,
             trouble: args.trouble.map(|arg| Trouble::from(arg).name().to_owned()).unwrap_or_default(),
             not_allocatable: args.not_allocatable,
+            allocatable: if args.allocatable { Some(true) } else { None },
             tenant: args.tenant.unwrap_or_default(),
             ..Self::default()
         }
@@ -130,7 +134,7 @@ pub(crate) struct List {
     /// Lists deleted hosts instead, with who deleted them and why
     #[arg(long, conflicts_with_all = [
         "state", "label", "why", "alert", "above_limit", "trouble", "not_allocatable", "tenant", "sort", "columns",
-        "group_by", "watch", "rack", "instance_type"
+        "group_by", "watch", "rack", "instance_type", "allocatable"
     ])]
     deleted: bool,
 }

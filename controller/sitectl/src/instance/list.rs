@@ -38,7 +38,7 @@ pub(crate) struct List {
     /// Only those of this type
     #[arg(long = "type", value_name = "TYPE")]
     instance_type: Option<String>,
-    /// Shows power, type, rack, labels and what each waits for, instead of host and id
+    /// Lists them as the API's servers, with its field names in JSON
     #[arg(long)]
     details: bool,
 }
@@ -49,21 +49,27 @@ impl List {
             let servers = self.matching(controller).await?;
             return format.list(&servers, details::list(INSTANCE, &servers));
         }
-        let instances = if self == Self::default() {
+        let is_unfiltered = self == Self::default();
+        let servers = self.matching(controller).await?;
+        let instances = if is_unfiltered {
             all(controller).await?
         } else {
-            let servers = self.matching(controller).await?;
-            let ids = Vec::from_iter(servers.into_iter().map(|server| InstanceId { value: server.id }));
+            let ids = Vec::from_iter(servers.iter().map(|server| InstanceId { value: server.id.clone() }));
             in_batches(controller, &ids).await?
         };
-        let hosts = if controller.is_for_tenants().await { Vec::new() } else { controller.hosts("").await? };
+        let mut servers: HashMap<_, _> = servers.into_iter().map(|server| (server.id.clone(), server)).collect();
+        let is_for_tenants = controller.is_for_tenants().await;
+        let hosts = if is_for_tenants { Vec::new() } else { controller.hosts("").await? };
         let hosts: HashMap<_, _> = hosts.iter().map(|host| (&host.machine_id, host)).collect();
         let view = |instance: forge::Instance| {
             let host = instance.machine_id.as_ref().and_then(|host| hosts.get(&host.id));
-            View::new(instance, host.copied())
+            let server = instance.id.as_ref().and_then(|id| servers.remove(&id.value));
+            View::new(instance, host.copied()).with_names(server)
         };
         let views: Vec<View> = instances.into_iter().map(view).collect();
-        format.list(&views, view::list(&views))
+        let listing = view::list(&views);
+        // A tenant is told of no host. CSV keeps the empty column, since scripts count columns.
+        format.list(&views, if is_for_tenants && format != Format::Csv { listing.without("HOST") } else { listing })
     }
 
     async fn matching(self, controller: &mut Controller) -> Result<Vec<Server>, Failure> {
@@ -92,5 +98,6 @@ impl List {
 
 pub(crate) async fn list_types(controller: &mut Controller, tenant: String, format: Format) -> Result<String, Failure> {
     let answer = controller.site.list_instance_types(TenantRef { tenant, ..Default::default() }).await;
-    format.answer(answer.map_err(controller.failure())?.get_ref(), |answer| details::types(&answer.types))
+    let answer = answer.map_err(controller.failure())?.into_inner();
+    format.list(&answer, details::types(&answer.types))
 }

@@ -30,6 +30,9 @@ pub(crate) struct Update {
     /// InfiniBand partition for all cabled ports, or `none`; unchanged if left out
     #[arg(long, value_name = "PARTITION")]
     ib: Option<String>,
+    /// How many instances its placement group will have; the smallest size among them counts
+    #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u32).range(1..))]
+    placement_group_size: Option<u32>,
     #[command(flatten)]
     os: OsArgs,
     #[command(flatten)]
@@ -41,7 +44,7 @@ impl Update {
     pub(super) async fn send(self, controller: &mut Controller) -> Result<forge::Instance, Failure> {
         let changes_config =
             self.network.is_given()? || self.security_group.is_some() || self.ib.is_some() || self.os.is_given();
-        if !changes_config && !self.labels.is_given() {
+        if !changes_config && !self.labels.is_given() && self.placement_group_size.is_none() {
             let options = "--vpc, --vpc-prefix, --interface, --auto, --security-group, --ib, --image, --ipxe, …";
             return Err(Failure::Usage(format!("nothing to change: give one of {options}")));
         }
@@ -51,6 +54,7 @@ impl Update {
         let mut request = UpdateServerRequest {
             security_group: or_empty(self.security_group),
             partition: or_empty(self.ib),
+            placement_group_size: self.placement_group_size.unwrap_or_default(),
             ..self.labels.request(server.server, server.tenant)
         };
         if self.network.is_given()? {

@@ -1,5 +1,7 @@
 //! Formats instances.
 
+use std::collections::BTreeMap;
+
 use app::ops::is_protected;
 use fleet::hardware::disk_size;
 use proto::{
@@ -8,12 +10,14 @@ use proto::{
         instance_operating_system_config::Variant,
     },
     site::{HostSummary, InstanceChange},
+    tenants::{InstalledSystem, Server},
 };
 use serde::Serialize;
 
+use super::details;
 use crate::{
     headline::headline,
-    output::{Listing, fields, table},
+    output::{Listing, clock, fields, table},
 };
 
 /// An instance as operators see it: flat, and with names instead of ids.
@@ -70,6 +74,50 @@ pub(crate) struct View {
     /// What its host still reaches in the quarantine.
     #[serde(skip_serializing_if = "String::is_empty")]
     quarantine_leaves_open: String,
+    /// These parts of the system are only stored for the next installation.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    not_installed: Vec<String>,
+    #[serde(flatten)]
+    names: Option<Names>,
+}
+
+/// What an instance uses and where it stands, by the names that its tenant knows.
+#[derive(Serialize, Default)]
+struct Names {
+    vpc: String,
+    security_group: String,
+    vpc_security_group: String,
+    partition: String,
+    rack: String,
+    placement_group: String,
+    placement_group_size: u32,
+    same: String,
+    labels: BTreeMap<String, String>,
+    image_name: String,
+    ssh_keys: Vec<String>,
+    user_data_sha256: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    installed: Option<InstalledSystem>,
+    created_at: String,
+}
+
+impl Names {
+    /// Says which group filters the instance's traffic.
+    fn firewall(&self) -> String {
+        match (self.security_group.as_str(), self.vpc_security_group.as_str()) {
+            _ if self.vpc.is_empty() => String::new(),
+            ("", "") => "none, so it accepts all traffic".to_owned(),
+            ("", of_vpc) => format!("{of_vpc}, which is that of its VPC"),
+            (own, _) => own.to_owned(),
+        }
+    }
+
+    fn placement(&self) -> String {
+        match self.placement_group_size {
+            0 => self.placement_group.clone(),
+            size => format!("{}, of size {size}", self.placement_group),
+        }
+    }
 }
 
 /// An InfiniBand port that is not active has this LID.
@@ -141,6 +189,8 @@ impl View {
             _ => Default::default(),
         };
         Self {
+            names: None,
+            not_installed: actual.not_installed,
             image: image.url,
             image_sha256: image.sha256,
             image_sha512: image.sha512,
@@ -189,6 +239,35 @@ impl View {
         }
     }
 
+    /// Adds what only the API's server has. An instance that is gone has none.
+    pub(crate) fn with_names(self, server: Option<Server>) -> Self {
+        let names = server.map(|server| Names {
+            vpc: server.vpc,
+            security_group: server.security_group,
+            vpc_security_group: server.vpc_security_group,
+            partition: server.partition,
+            rack: server.rack,
+            placement_group: server.placement_group,
+            placement_group_size: server.placement_group_size,
+            same: server.same,
+            labels: server.labels.into_iter().collect(),
+            image_name: server.image,
+            ssh_keys: server.ssh_keys,
+            user_data_sha256: server.user_data_sha256,
+            installed: server.installed,
+            created_at: server.created_at,
+        });
+        Self { names, ..self }
+    }
+
+    /// Marks the value of a part of the system that is only stored.
+    fn of_system(&self, part: &str, value: &str) -> String {
+        if !self.not_installed.iter().any(|stored| stored == part) {
+            return value.to_owned();
+        }
+        format!("{}  (from the next installation on)", if value.is_empty() { "none" } else { value })
+    }
+
     /// Says in one line how far it is. A tenant cannot read the state of its host.
     pub(crate) fn progress(&self) -> String {
         if self.host_state.is_empty() && self.state_details.is_empty() {
@@ -235,25 +314,40 @@ impl View {
             wait => format!("not in effect yet: it waits for {wait}"),
         };
         let protection = if self.protected { "against deletion and reinstallation" } else { "" };
+        let no_names = Names::default();
+        let names = self.names.as_ref().unwrap_or(&no_names);
+        let image = format!("{}  {}", names.image_name, self.image);
         let head = fields(&[
             ("instance", self.id.clone()),
             ("name", self.name.clone()),
-            ("host", format!("{}  {}", self.host, self.machine_id)),
+            ("host", format!("{}  {}", self.host, self.machine_id).trim_start().to_owned()),
             ("type", self.instance_type.clone()),
+            ("rack", names.rack.clone()),
+            ("placement group", names.placement()),
+            ("same", names.same.clone()),
+            ("labels", details::labels(&names.labels)),
+            ("created", if names.created_at.is_empty() { String::new() } else { clock(&names.created_at) }),
             ("tenant", self.tenant.clone()),
             ("hostname", self.hostname.clone()),
             ("state", self.actual_state.clone()),
+            ("power", self.power.clone()),
             ("details", self.state_details.clone()),
             ("host state", self.host_state.clone()),
             ("quarantine", quarantine),
             ("protected", protection.to_owned()),
             ("network", format!("{}  {synced}", self.network_config_version)),
+            ("vpc", names.vpc.clone()),
+            ("security group", names.firewall()),
+            ("partition", names.partition.clone()),
             ("public addresses", self.public_addresses.join(" ")),
             ("infiniband", self.infiniband.as_ref().map(infiniband).unwrap_or_default()),
             ("services", self.services.join(" ")),
-            ("image", self.image.clone()),
+            ("image", self.of_system("image", image.trim())),
             ("sha256", self.image_sha256.clone()),
             ("sha512", self.image_sha512.clone()),
+            ("ssh keys", self.of_system("ssh_keys", &names.ssh_keys.join(", "))),
+            ("user data sha256", self.of_system("user_data", &names.user_data_sha256)),
+            ("still installed", names.installed.as_ref().map(details::installed).unwrap_or_default()),
             ("named disk", self.disk.clone()),
             ("system disk", self.system_disk.as_ref().map(written).unwrap_or_default()),
             ("pending updates", self.pending_updates.join(", ")),
@@ -323,12 +417,16 @@ pub(crate) fn list(views: &[View]) -> Listing {
             view.actual_state.clone(),
             addresses.join(" "),
             view.id.clone(),
+            view.power.clone(),
+            view.instance_type.clone(),
+            view.names.as_ref().map(|names| names.rack.clone()).unwrap_or_default(),
+            view.names.as_ref().map(|names| details::labels(&names.labels)).unwrap_or_default(),
             view.state_details.clone(),
         ]
     };
     let names = views.iter().map(|view| if view.name.is_empty() { &view.id } else { &view.name });
     Listing::new(
-        ["INSTANCE", "HOST", "TENANT", "STATE", "ADDRESSES", "ID", "DETAILS"],
+        ["INSTANCE", "HOST", "TENANT", "STATE", "ADDRESSES", "ID", "POWER", "TYPE", "RACK", "LABELS", "DETAILS"],
         views.iter().map(row).collect(),
         "no instances",
     )

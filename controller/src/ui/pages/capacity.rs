@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 
 use maud::{Markup, html};
-use proto::tenants::{InstanceType, Tenant};
+use proto::tenants::{InstanceType, RackCapacity, Tenant};
 use serde::Serialize;
 
 use super::tenants::hosts_of;
@@ -28,7 +28,24 @@ pub(super) struct Capacity {
 struct Offer {
     #[serde(flatten)]
     of: InstanceType,
+    /// This includes those that are being released.
     rented: u32,
+    /// These are the counts of `sitectl capacity`, for all racks together.
+    hosts: RackCapacity,
+}
+
+fn in_all_racks(census: &Census, instance_type: &str) -> RackCapacity {
+    let mut all = RackCapacity { r#type: instance_type.to_owned(), ..RackCapacity::default() };
+    for rack in census.capacity.iter().filter(|rack| rack.r#type == instance_type) {
+        all.hosts += rack.hosts;
+        all.rented += rack.rented;
+        all.reserved += rack.reserved;
+        all.free += rack.free;
+        all.releasing += rack.releasing;
+        all.busy += rack.busy;
+        all.out_of_service += rack.out_of_service;
+    }
+    all
 }
 
 impl Capacity {
@@ -37,14 +54,18 @@ impl Capacity {
         let mut tenants = Vec::from_iter(&census.tenants);
         tenants.sort_by_cached_key(|tenant| Reverse(hosts_of(tenant)));
         Self {
-            types: census.types.iter().map(|of| Offer { rented: rented(&of.name), of: of.clone() }).collect(),
+            types: census
+                .types
+                .iter()
+                .map(|of| Offer { rented: rented(&of.name), hosts: in_all_racks(census, &of.name), of: of.clone() })
+                .collect(),
             more_tenants: tenants.len().saturating_sub(LARGEST),
             tenants: tenants.into_iter().take(LARGEST).cloned().collect(),
         }
     }
 
     pub(super) fn html(&self) -> Markup {
-        let offer = |Offer { of, rented }: &Offer| {
+        let offer = |Offer { of, hosts, .. }: &Offer| {
             let selector = if of.name == fleet::Tenant::UNTYPED {
                 "!instance_type".to_owned()
             } else {
@@ -52,7 +73,7 @@ impl Capacity {
             };
             html! {
                 td { a href=(link("/hosts", &[("selector", &selector)])) { (clipped(&of.name, 64)) } }
-                @for number in [of.gpus, *rented, of.free, of.largest_in_rack] { td.number { (number) } }
+                @for number in [of.gpus, hosts.rented, hosts.reserved, hosts.free, of.largest_in_rack, hosts.releasing, hosts.busy, hosts.out_of_service] { td.number { (number) } }
             }
         };
         let tenant = |one: &Tenant| {
@@ -67,7 +88,7 @@ impl Capacity {
             div.columns {
                 section {
                     h2 { "Capacity" }
-                    (table(&["Type", "GPUs each", "Rented", "Free", "Free in one rack"], self.types.iter().map(offer), "There are no hosts."))
+                    (table(&["Type", "GPUs each", "Rented", "Reserved", "Free", "Free in one rack", "Releasing", "Busy", "Out of service"], self.types.iter().map(offer), "There are no hosts."))
                 }
                 section {
                     h2 { "Tenants" }

@@ -24,6 +24,9 @@ impl Tx {
     ) -> Result<()> {
         let host = &record.host;
         self.put_finding(&host.id, &installation.finding(now)).await?;
+        if record.finding(&host.id, fleet::INSTALLED_SYSTEM.id()).is_some() {
+            self.remove_finding(&host.id, fleet::INSTALLED_SYSTEM.id()).await?;
+        }
         if installation.stage == InstallStage::Done {
             self.remove_finding(&host.id, FindingId::NO_SYSTEM_YET).await?;
         }

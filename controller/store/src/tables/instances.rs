@@ -169,9 +169,10 @@ impl Tx {
         }
         self.put_finding(&instance.host, &fleet::BMC_ACCOUNTS_DUE.finding(&true, now)).await?;
         Box::pin(self.detach_public_addresses(&instance)).await?;
+        // The usage is read from findings that end with the instance.
+        self.end_usage(&instance, now).await?;
         self.end_findings(&instance.host, fleet::declared::End::Instance).await?;
         self.remove_console_log(&instance.host, id).await?;
-        self.end_usage(&instance, now).await?;
         // The tenant's requests end with the instance.
         sqlx::query(
             "DELETE FROM requests WHERE kind IN ('custom_ipxe', 'instance_reboot') \
@@ -181,12 +182,24 @@ impl Tx {
         .execute(self.changing_only(&instance.host, Parts::REQUESTS))
         .await
         .map_err(failed("ending the requests of an instance"))?;
+        if self.delete_instance_row(&instance).await? { Ok(()) } else { Err(StoreError::missing("instance", id)) }
+    }
+
+    /// Removes an instance with its addresses, and notes nothing of it. This is only for a transaction that is rolled back.
+    #[doc(hidden)]
+    pub async fn discard_instance(&mut self, instance: &Instance) -> Result<()> {
+        self.release_addresses(&instance.id.to_string()).await?;
+        self.delete_instance_row(instance).await.map(drop)
+    }
+
+    /// Returns false if there was no such row.
+    async fn delete_instance_row(&mut self, instance: &Instance) -> Result<bool> {
         let done = sqlx::query("DELETE FROM instances WHERE id = $1")
-            .bind(id.to_string())
+            .bind(instance.id.to_string())
             .execute(self.changing_only(&instance.host, Parts::INSTANCE))
             .await
             .map_err(failed("removing an instance"))?;
-        if done.rows_affected() == 0 { Err(StoreError::missing("instance", id)) } else { Ok(()) }
+        Ok(done.rows_affected() > 0)
     }
 }
 

@@ -54,6 +54,7 @@ mod renewals;
 mod report_expiry;
 mod report_times;
 mod requests;
+mod reservations;
 mod results;
 mod retention;
 mod security_groups;

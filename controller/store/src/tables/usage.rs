@@ -1,4 +1,4 @@
-//! The usage of instances that are gone. Its rows are never deleted, and their times are by the usage clock.
+//! The usage of instances and reservations that are gone. Its rows are never deleted, and their times are by the usage clock.
 
 use fleet::{FindingId, Instance, InstanceId, Usage, hardware::HardwareSummary};
 use types::Timestamp;
@@ -22,9 +22,15 @@ impl Tx {
                 self.remove_finding(&instance.host, id).await?;
             }
         }
+        self.record_usage(usage, now).await
+    }
+
+    /// Stores a usage record for good. One without an end gets the time `now` of the usage clock.
+    pub async fn record_usage(&mut self, usage: Usage, now: Timestamp) -> Result<()> {
         sqlx::query(
-            "INSERT INTO ended_instances (created_at, id, name, tenant, instance_type, gpus, released_at) \
-             VALUES ($1, $2, $3, $4, $5, $6, $7) ON CONFLICT (created_at, id) DO NOTHING",
+            "INSERT INTO ended_instances \
+             (created_at, id, name, tenant, instance_type, gpus, released_at, reserved_hosts, first_ready_at) \
+             VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9) ON CONFLICT (created_at, id) DO NOTHING",
         )
         .bind(micros(usage.created_at))
         .bind(usage.id.to_string())
@@ -33,9 +39,11 @@ impl Tx {
         .bind(usage.instance_type)
         .bind(i64::from(usage.gpus))
         .bind(micros(usage.released_at.unwrap_or(now)))
+        .bind(i64::from(usage.reserved_hosts))
+        .bind(usage.first_ready_at.map(micros))
         .execute(&mut *self.inner)
         .await
-        .map_err(failed("recording an instance's usage"))?;
+        .map_err(failed("recording usage"))?;
         Ok(())
     }
 
@@ -78,5 +86,7 @@ fn read(row: Row<'_>) -> Result<Usage> {
     (usage.name, usage.tenant, usage.instance_type) =
         (row.text("name")?, row.text("tenant")?, row.text("instance_type")?);
     (usage.gpus, usage.released_at) = (row.number("gpus")?, Some(row.timestamp("released_at")?));
+    usage.reserved_hosts = row.number("reserved_hosts")?;
+    usage.first_ready_at = row.timestamp_if_any("first_ready_at")?;
     Ok(usage)
 }

@@ -138,8 +138,8 @@ async fn a_viewer_may_call_exactly_the_rpcs_that_read_and_gets_no_secret() {
             });
             let message = request_of(rpc, &values);
             let of_operator = raw_call(&operator, rpc, Request::new(message.clone())).await;
-            // The site has no work order, no canary, no management DHCP, no BMCs, no catalogue, no fabric, no measured boot
-            // and no public addresses.
+            // The site has no work order, no canary, no management DHCP, no BMCs, no catalogue, no fabric, no measured boot,
+            // no public addresses and no reservations.
             let is_absent = [
                 "GetWork",
                 "GetCanary",
@@ -150,6 +150,7 @@ async fn a_viewer_may_call_exactly_the_rpcs_that_read_and_gets_no_secret() {
                 "GetFabric",
                 "GetHostAttestation",
                 "GetPublicAddress",
+                "GetReservation",
             ]
             .contains(&name);
             assert!(of_operator.is_ok() || is_absent, "add the values that {name} needs: {of_operator:?}");

@@ -10,7 +10,7 @@ use crate::support::eventually;
 async fn a_reserved_host_is_free_for_its_tenant_only() {
     let Market { site, acme, globex, operator, .. } = Market::start().await;
     operator.must("POST hosts/host-8/labels", json!({ "set": { "reserved": "globex" } })).await;
-    for (client, free) in [(&acme, "0 7"), (&globex, "1 7"), (&operator, "1 7")] {
+    for (client, free) in [(&acme, "0 7"), (&globex, "1 7"), (&operator, "0 7")] {
         assert_eq!(each(&client.get("instance-types").await["types"], "free"), free);
     }
     assert_eq!(operator.get("hosts/host-8").await["summary"]["withheld"], "");

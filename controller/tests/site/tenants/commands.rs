@@ -68,3 +68,36 @@ async fn a_profile_gives_way_to_options_and_lends_its_credentials_to_no_other_ad
     assert!(code == 2 && said.contains("bergen.yaml"), "{said}");
     market.site.daemon.stop().await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn one_view_has_all_of_an_instance_and_tells_the_installed_system_from_the_stored_one() {
+    use serde_json::json;
+    let market = Market::start().await;
+    let acme = &market.acme;
+    for (name, digits) in [("old", "ab"), ("new", "cd")] {
+        let image = json!({ "url": "https://acme.example/os", "sha256": digits.repeat(32) });
+        acme.must(&format!("PUT images/{name}"), image).await;
+    }
+    acme.must("PUT security-groups/fw", json!({})).await;
+    acme.must("POST servers", json!({ "name": "web", "type": "cpu", "image": "old", "labels": { "job": "7" } })).await;
+    let assert_shown = async |lines: &[&str]| {
+        let said = market.sitectl(acme, "instance show web").await.1;
+        let shown = Vec::from_iter(said.lines().map(|line| Vec::from_iter(line.split_whitespace()).join(" ")));
+        assert!(lines.iter().all(|line| shown.iter().any(|own| own.starts_with(line))), "{said}");
+    };
+    assert_shown(&["vpc blue", "rack r3", "labels job=7", "image old", "security group none"]).await;
+
+    acme.must("PUT vpcs/blue/security-group", json!({ "group": "fw" })).await;
+    let changed = acme.must("PATCH servers/web", json!({ "next_system": { "image": "new" } })).await;
+    assert_eq!([&changed["image"], &changed["installed"]["image"]], ["new", "old"]);
+    assert_shown(&["security group fw, which is that of its VPC", "image new", "still installed image: old"]).await;
+    let restored = acme.must("PATCH servers/web", json!({ "next_system": { "image": "old" } })).await;
+    assert!(restored["installed"].is_null(), "{restored}");
+
+    let listed = market.sitectl(acme, "instance list").await.1;
+    assert!(!listed.contains("HOST") && listed.contains("job=7") && listed.contains("r3"), "{listed}");
+    acme.must("DELETE servers/web", serde_json::Value::Null).await;
+    acme.must("POST ib-partitions", json!({ "config": { "name": "fast" } })).await;
+    assert_eq!(acme.get("ib-partitions").await["partitions"][0]["metadata"]["name"], "fast");
+    market.site.daemon.stop().await;
+}

@@ -10,7 +10,10 @@ use controller::Timestamp;
 use serde_json::{Value, json};
 
 use super::{Market, each};
-use crate::support::{Database, TENANT, bare_site, ready_site, shipped_pack};
+use crate::{
+    interlocks::reach,
+    support::{Database, ManagedSite, TENANT, bare_site, ready_site, settings, shipped_pack},
+};
 
 on_each_database! {
     usage_outlasts_the_instance_and_its_host,
@@ -135,4 +138,21 @@ async fn usage_outlasts_the_instance_and_its_host(database: &Database) {
     ] {
         assert_eq!(usage(tenant, request).await["records"], json!([]));
     }
+}
+
+#[tokio::test]
+async fn usage_keeps_the_time_at_which_an_instance_was_first_ready() {
+    let site = ManagedSite::start(1, "Ready").await;
+    let caller = Caller::new(Role::OfTenant(TENANT.into()), None);
+    let first_ready_at = async || {
+        let mut usage = site.app.operations().usage_detailed(&caller, &Default::default()).await.unwrap();
+        usage.records.remove(0).first_ready_at
+    };
+    let instance = site.create_instance(1, &site.create_vpc().await).await;
+    assert_eq!(first_ready_at().await, "");
+    reach(&site, 1, "Assigned/Ready", settings).await;
+    let ready_at = first_ready_at().await;
+    assert_ne!(ready_at, "");
+    site.drop_instance(&instance).await;
+    assert_eq!(first_ready_at().await, ready_at);
 }

@@ -86,3 +86,58 @@ async fn a_placement_group_takes_no_rack_that_is_too_small() {
     assert!(refusal.starts_with("409 no_capacity "), "{refusal}");
     site.daemon.stop().await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_successor_counts_on_the_address_and_the_prefix_of_its_predecessor_unless_its_release_will_be_held() {
+    let market = Market::start().await;
+    let Market { acme, operator, .. } = &market;
+    let vpc = |name: &str| json!({ "name": name, "prefixes": ["10.64.1.0/30"] });
+    acme.must("POST vpcs", vpc("tiny")).await;
+    let request = |name: &str| json!({ "name": name, "type": "cpu", "vpc": "tiny", "request_id": "next" });
+    let created = acme.must("POST servers", json!({ "name": "db", "type": "cpu", "vpc": "tiny" })).await;
+    let id = &created["servers"][0]["id"];
+    let elsewhere = json!({ "name": "web", "type": "gpu-8", "vpc": "tiny" });
+    let new_vpc = json!({ "vpc": vpc("new"), "replaced_vpc": "tiny" });
+    for (servers, expected) in [
+        (json!({ "request": elsewhere }), "429 limit_reached vpc"),
+        (json!({ "request": elsewhere, "released": [id] }), "accepted"),
+        (json!({ "request": elsewhere, "released": [id], "others_in_vpc": 1 }), "429 limit_reached vpc"),
+        (json!({ "request": request("db"), "released": [id] }), "accepted"),
+        (json!({ "request": request("db"), "released": [id], "skips_vpc": true }), "accepted"),
+    ] {
+        assert_eq!(check(acme, "servers", servers.clone()).await, expected, "{servers}");
+    }
+    acme.must("POST request-checks", new_vpc.clone()).await;
+    let for_servers = |count: u32| json!({ "vpc": vpc("new"), "replaced_vpc": "tiny", "servers_in_vpc": count });
+    acme.must("POST request-checks", for_servers(1)).await;
+    assert_eq!(acme.refusal("POST request-checks", for_servers(2)).await, "429 limit_reached prefixes");
+    assert_eq!(acme.get("servers/db").await["addresses"], created["servers"][0]["addresses"]);
+    assert_eq!(acme.refusal("POST servers", elsewhere.clone()).await, "429 limit_reached vpc");
+
+    let token = operator.must("POST tokens", json!({ "name": "ada", "role": "operator" })).await;
+    let ada = Client { token: token["secret"].as_str().unwrap().into(), ..acme.clone() };
+    // This host has no BMC that answers, but the operator's wish is stored.
+    let (_, said) = market.sitectl(&ada, "host power host-8 off --force").await;
+    assert!(said.contains("as an operator asked"), "{said}");
+    let servers = json!({ "request": elsewhere, "released": [id] });
+    crate::support::eventually("the site to know that the release would wait", async || {
+        check(acme, "servers", servers.clone()).await == "429 limit_reached vpc"
+    })
+    .await;
+    assert_eq!(acme.refusal("POST request-checks", new_vpc).await, "409 in_use prefixes");
+    market.site.daemon.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_successor_does_not_count_on_a_host_with_an_alert_that_prevents_allocations() {
+    let Market { site, acme, operator, .. } = Market::start().await;
+    let request = json!({ "name": "db", "type": "cpu", "request_id": "next" });
+    let created = acme.must("POST servers", json!({ "name": "db", "type": "cpu" })).await;
+    let servers = json!({ "request": request, "released": [created["servers"][0]["id"]] });
+    assert_eq!(check(&acme, "servers", servers.clone()).await, "accepted");
+    let alert = json!({ "id": "CriticalPart", "message": "a drive", "classifications": ["PreventAllocations"] });
+    let report = json!({ "health_report_entry": { "report": { "source": "repair", "alerts": [alert] } } });
+    operator.must("POST subjects/host-8/health-reports", report).await;
+    assert_eq!(check(&acme, "servers", servers).await, "409 no_capacity count");
+    site.daemon.stop().await;
+}

@@ -24,7 +24,7 @@ const OF_TENANTS: &str = "AttachPublicAddress CreatePublicAddress DeletePublicAd
     ReadInstanceConsoleLog ReleaseInstance StartServer StopServer UpdateIBPartition UpdateInstanceConfig UpdateSecurityGroup \
     UpdateServer Version WriteConsole \
     ReinstallServer RestartServer ReturnBrokenServer ShutDownServer \
-    CreateSegment DeleteSegment UpdateVpc \
+    CreateSegment DeleteSegment UpdateVpc GetReservation ListPartitions ListReservations \
     CreateApiToken GetImage GetSshKey ListApiTokens RevokeApiToken";
 
 /// What a request names.
@@ -152,6 +152,7 @@ async fn to_a_tenant_all_of_another_is_as_if_it_did_not_exist() {
     let Market { site, acme, globex, operator, .. } =
         Market::with(&Database::sqlite(), "calls_per_second = 10000\nmax_tokens = 9").await;
     operator.must("PATCH tenants/globex", json!({ "add_blocks": ["10.66.0.0/16"] })).await;
+    operator.must("POST reservations", json!({ "name": "mine", "tenant": "acme", "type": "cpu", "count": 1 })).await;
     let (theirs, unknown, channel) = (Names::of_acme(&acme).await, Names::unknown(), site.channel(None));
     let before = everything_of(&acme).await;
     let pool = DescriptorPool::decode(proto::DESCRIPTORS).unwrap();

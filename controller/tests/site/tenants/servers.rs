@@ -165,10 +165,8 @@ async fn no_race_exceeds_a_quota_or_fulfils_a_request_twice(database: &Database)
     operator.must("PATCH tenants/acme", json!({ "quota": { "cpu": 1 } })).await;
     assert_eq!(acme.must("POST instances", any).await["instance_type_id"], "cpu");
     assert_eq!(each(&acme.get("usage").await["records"], "tenant"), "acme acme acme acme");
-    assert_eq!(
-        each(&globex.get("audit-events?author=token:globex").await["acts"], "what"),
-        "allocated 2 instances created VPC blue"
-    );
+    let acts = each(&globex.get("audit-events?author=token:globex").await["acts"], "what");
+    assert!(acts.starts_with("allocated 2 instances: ") && acts.ends_with("-2) created VPC blue"), "{acts}");
     site.daemon.stop().await;
 }
 

@@ -76,3 +76,32 @@ async fn a_renewable_token_revokes_its_parent_by_force_which_also_ends_its_waits
     assert_eq!(wait, "401 unauthenticated");
     site.daemon.stop().await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_tenants_viewer_reads_only_that_tenant_and_no_secret() {
+    let Market { site, acme, globex, .. } = Market::with(&Database::sqlite(), "max_tokens = 9").await;
+    let server = json!({ "name": "web", "type": "gpu-8", "user_data": "#cloud-config\npassword: sesame" });
+    let id = acme.must("POST servers", server.clone()).await["servers"][0]["id"].as_str().unwrap().to_owned();
+    globex.must("POST servers", server.clone()).await;
+    assert_eq!(acme.must("POST tokens", json!({ "name": "ci" })).await["token"]["role"], "tenant");
+    let token = acme.must("POST tokens", json!({ "name": "board", "role": "viewer" })).await;
+    let board = Client { token: token["secret"].as_str().unwrap().into(), ..acme.clone() };
+
+    assert_eq!(each(&board.get("servers").await["servers"], "tenant"), "acme");
+    assert_eq!(board.get("servers/web").await["user_data_sha256"], "");
+    for path in [format!("instances/{id}"), format!("instances/{id}/history"), "instances".to_owned()] {
+        assert!(!board.get(&path).await.to_string().contains("sesame"), "{path}");
+    }
+    for (line, body) in [
+        ("POST servers", server),
+        ("DELETE servers/web", Value::Null),
+        ("POST vpcs", json!({ "name": "red" })),
+        ("POST tokens", json!({ "name": "more" })),
+        ("DELETE tokens/ci", Value::Null),
+        ("GET hosts", Value::Null),
+        ("GET capacity", Value::Null),
+    ] {
+        assert_eq!(board.refusal(line, body).await, "403 forbidden", "{line}");
+    }
+    site.daemon.stop().await;
+}

@@ -35,10 +35,21 @@ impl Operations {
         tenant: &TenantName,
         record: &HostRecord,
     ) -> Result<(), DetailedError> {
+        self.admit_partitions(tx, config, tenant, record).await?.map_or(Ok(()), Err)
+    }
+
+    /// Works like [`Self::admit_infiniband`], but leaves it to the caller to refuse a port that cannot be used right now.
+    pub(in crate::ops) async fn admit_partitions(
+        &self,
+        tx: &mut Tx,
+        config: &mut forge::InstanceConfig,
+        tenant: &TenantName,
+        record: &HostRecord,
+    ) -> Result<Option<DetailedError>, DetailedError> {
         let before = record.instance.as_ref().and_then(|instance| instance.config.infiniband.as_ref());
         let is_new =
             |wishes: &&mut forge::InstanceInfinibandConfig| **wishes != Default::default() && before != Some(&**wishes);
-        let Some(wishes) = config.infiniband.as_mut().filter(is_new) else { return Ok(()) };
+        let Some(wishes) = config.infiniband.as_mut().filter(is_new) else { return Ok(None) };
         let all_ports = wishes.all_ports_partition_id.take();
         let field = if all_ports.is_some() { ALL_PORTS } else { FIELD };
         let standing = Standing::of(record, self.queries.switches());
@@ -82,7 +93,7 @@ impl Operations {
                 unusable = unusable.or_else(|| obstacle(&standing, port).map(|why| (format!("{FIELD}[{index}]"), why)));
             }
         }
-        unusable.map_or(Ok(()), |(field, why)| refuse(&field, why))
+        Ok(unusable.map(|(field, why)| field_error(OpError::FailedPrecondition, &field, why)))
     }
 }
 

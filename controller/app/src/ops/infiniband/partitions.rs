@@ -198,6 +198,26 @@ impl Operations {
         Ok(forge::IbPartitionIdList { ib_partition_ids, next_page_token })
     }
 
+    /// Returns a page of the partitions themselves.
+    pub async fn partitions(
+        &self,
+        caller: &Caller,
+        request: proto::tenants::TenantRef,
+    ) -> Result<proto::tenants::Partitions, DetailedError> {
+        let filter = forge::IbPartitionSearchFilter {
+            tenant_org_id: Some(request.tenant).filter(|tenant| !tenant.is_empty()),
+            page_size: request.page_size,
+            page_token: request.page_token,
+            ..Default::default()
+        };
+        let page = self.partition_page(caller, &filter).await?;
+        let mut partitions = Vec::new();
+        for ids in page.ib_partition_ids.chunks(MAX_IDS) {
+            partitions.extend(self.find_partitions_detailed(caller, ids).await?);
+        }
+        Ok(proto::tenants::Partitions { partitions, next_page_token: page.next_page_token })
+    }
+
     /// Partitions by id, each once, or one by its name. Unknown ones are omitted.
     pub async fn find_partitions_detailed(
         &self,

@@ -63,6 +63,7 @@ pub(super) fn actual_status(
         conditions: conditions.iter().map(|condition| condition.name().to_owned()).collect(),
         addresses: addresses.map(|address| address.to_string()).collect(),
         public_addresses: public_addresses(record).iter().map(ToString::to_string).collect(),
+        not_installed: super::installed_system::parts_not_installed(record),
     }
 }
 

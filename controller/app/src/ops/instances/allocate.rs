@@ -13,7 +13,7 @@
 //! # Order of steps
 //!
 //! 1. Check the request by itself, before the database's writer is taken.
-//! 2. Check that the host can be had, and that the id and the name are free.
+//! 2. Check that the host can be had, that no other tenant's reservation needs it, and that the id and the name are free.
 //! 3. Admit the security group, the partitions, the services and the interfaces, and take the addresses.
 //! 4. Store the instance with its first installation.
 //! 5. Check the quota with the new instances counted, and commit. Any refusal leaves nothing behind.
@@ -21,7 +21,7 @@
 use std::{net::IpAddr, sync::Arc};
 
 use fleet::{
-    HostRecord, Installation, Instance, InstanceId, Used, Vpc,
+    HostRecord, Installation, Instance, InstanceId, SiteCache, Used, Vpc,
     network::{SiteNetwork, requested_addresses, requested_prefixes},
 };
 use proto::{ConfigVersion, MachineId, MachineKind, common, forge};
@@ -34,6 +34,7 @@ use super::{
     features::check_interfaces_serve,
     os::normalize_os,
     services::{change_services, wanted_services},
+    supposition::{check_addresses_left, stand_in_interface},
     tenant_view::tenant_view,
 };
 use crate::{
@@ -41,13 +42,15 @@ use crate::{
     ops::{
         bounds::WantedInstances,
         caller::{Caller, Permission},
-        context::Operations,
+        context::{Change, Operations},
         detailed_error::{DetailedError, field_error, invalid_field},
         error::OpError,
         fields::{check_metadata, parse_instance_id, parse_machine_id, short_text},
+        free_hosts::{offer::Offer, outlook::Outlook},
         networks::limits::check_size,
         restore::holdings::check_uncontested,
         tenant_name::TenantName,
+        vacancies::Horizon,
     },
     rule_packs::{Availability, Blocker},
 };
@@ -68,6 +71,23 @@ pub(in crate::ops) enum Prefixes {
     AsNamed,
     /// Its tenant has named only the VPC.
     AnyWithRoom,
+}
+
+/// How several instances are allocated together.
+#[derive(Clone, Copy)]
+pub(in crate::ops) struct Terms<'a> {
+    pub(in crate::ops) names: InstanceNames,
+    pub(in crate::ops) prefixes: Prefixes,
+    pub(in crate::ops) outlook: &'a Outlook,
+}
+
+/// What is known of an allocation's host before its transaction reads it.
+enum Foreknowledge {
+    Nothing,
+    /// The rules have accepted this record, and neither the host nor the rules have changed since.
+    Accepted(HostRecord),
+    /// A check supposes that the host is free again, and has this record then.
+    Supposed(HostRecord),
 }
 
 /// A request whose fields are valid by themselves.
@@ -121,15 +141,21 @@ impl Operations {
             let new = WantedInstances { config: &wanted.config, metadata: &wanted.metadata, count: 1, former: None };
             self.check_instance_bounds(caller, &*self.store.cached().await?, new)?;
         }
+        let outlook = Outlook::default();
         let mut repeated = false;
         loop {
             let rules = self.queries.rules_hash();
             let accepted = self.accepted_host(&wanted);
-            let mut tx = self.begin(caller).await?.batched();
-            let accepted = accepted
+            let (tx, contested) = self.begin_allocation(caller).await?;
+            let mut tx = tx.batched();
+            if let Some(cache) = &contested {
+                let mut offer = self.offer(cache, wanted.tenant.as_str(), &outlook).await;
+                take_from_offer(&mut offer, cache, &wanted)?;
+            }
+            let known = accepted
                 .filter(|(stored, _)| tx.is_current(stored) && self.queries.rules_hash() == rules)
-                .map(|(_, record)| record);
-            let allocated = self.allocate_in(&mut tx, caller, site, wanted.clone(), accepted, Timestamp::now()).await?;
+                .map_or(Foreknowledge::Nothing, |(_, record)| Foreknowledge::Accepted(record));
+            let allocated = self.allocate_in(&mut tx, caller, site, wanted.clone(), known, &outlook).await?;
             self.check_quotas(&mut tx, caller, std::iter::once(&allocated.instance)).await?;
             tx.describe(format!("allocated instance {}", allocated.instance.id_and_name()));
             match tx.commit().await {
@@ -151,7 +177,8 @@ impl Operations {
     ) -> Result<Vec<forge::Instance>, DetailedError> {
         caller.require(Permission::ManageInstances)?;
         caller.leave_to_operators("instance_requests", true, "choosing hosts")?;
-        self.allocate_together(caller, requests, InstanceNames::Any, Prefixes::AsNamed).await
+        let terms = Terms { names: InstanceNames::Any, prefixes: Prefixes::AsNamed, outlook: &Outlook::default() };
+        self.allocate_together(caller, requests, terms).await
     }
 
     /// The same for hosts that the caller may not have chosen itself.
@@ -159,8 +186,7 @@ impl Operations {
         &self,
         caller: &Caller,
         requests: Vec<forge::InstanceAllocationRequest>,
-        names: InstanceNames,
-        prefixes: Prefixes,
+        Terms { names, prefixes, outlook }: Terms<'_>,
     ) -> Result<Vec<forge::Instance>, DetailedError> {
         if requests.len() > MAX_BATCH_SIZE {
             return Err(invalid_field("instance_requests", format_args!("more than {MAX_BATCH_SIZE} instances")));
@@ -170,26 +196,59 @@ impl Operations {
         let wanted = wanted.collect::<Result<Vec<_>, _>>()?;
         let spared: Arc<[IpAddr]> = wanted.iter().flat_map(|one| requested_addresses(&one.network)).collect();
         let site = &*self.active_network()?;
-        let now = Timestamp::now();
         let mut allocated = Vec::with_capacity(wanted.len());
-        let mut tx = self.begin(caller).await?;
+        let (mut tx, contested) = self.begin_allocation(caller).await?;
+        let mut offer = None;
+        if let Some(cache) = &contested {
+            offer = Some(self.offer(cache, only_tenant(&wanted), outlook).await);
+        }
+        if outlook.horizon == Horizon::Soon {
+            self.suppose_releases(&mut tx, only_tenant(&wanted), outlook).await?;
+        }
         for (index, one) in wanted.into_iter().enumerate() {
             let mut one = Allocation { spared: Arc::clone(&spared), ..one };
+            if let (Some(offer), Some(cache)) = (&mut offer, &contested) {
+                take_from_offer(offer, cache, &one).map_err(|refusal| refusal.in_batch(index))?;
+            }
             if prefixes == Prefixes::AnyWithRoom {
                 choose_prefix_with_room(&mut tx, &mut one.network).await?;
                 one.config.network = Some(one.network.clone());
             }
-            let one = self.allocate_in(&mut tx, caller, site, one, None, now).await;
+            let supposed = self.suppose_free(&mut tx, &one.host, &one.tenant, outlook).await?;
+            let known = supposed.map_or(Foreknowledge::Nothing, Foreknowledge::Supposed);
+            let one = self.allocate_in(&mut tx, caller, site, one, known, outlook).await;
             allocated.push(one.map_err(|refusal| refusal.in_batch(index))?);
+        }
+        if let Some(vpc) = allocated.first().and_then(|first| first.vpcs.first()) {
+            check_addresses_left(&mut tx, vpc, outlook.others_in_vpc).await?;
         }
         let added = Vec::from_iter(allocated.iter().map(|one| &one.instance));
         if names == InstanceNames::Unique {
             check_unique(&mut tx, &added).await?;
         }
-        self.check_quotas(&mut tx, caller, added.into_iter()).await?;
-        tx.describe(format!("allocated {} instances", allocated.len()));
+        self.check_quotas(&mut tx, caller, added.iter().copied()).await?;
+        tx.describe(describe_batch(&added));
         tx.commit().await?;
         Ok(allocated.into_iter().map(|one| self.view_allocated(one)).collect())
+    }
+
+    /// Begins the change of an allocation. On a site with reservations, it also returns the site in memory, which then has
+    /// all earlier allocations, so that the free hosts can be counted there.
+    async fn begin_allocation(&self, caller: &Caller) -> Result<(Change<'_>, Option<Arc<SiteCache>>), OpError> {
+        let has_reservations = || {
+            let is_open =
+                |site: Arc<SiteCache>| site.reservations.all().iter().any(|one| !one.has_ended(Timestamp::now()));
+            self.cached_now().is_none_or(is_open)
+        };
+        if !has_reservations() {
+            let tx = self.begin(caller).await?;
+            // The first reservation can have come while this waited for its turn.
+            if !has_reservations() {
+                return Ok((tx, None));
+            }
+        }
+        let (tx, cache) = Box::pin(self.begin_alone(caller)).await?;
+        Ok((tx, Some(cache)))
     }
 
     /// Returns the host that a request names. Only a caller who may read hosts can give a name in place of the id.
@@ -263,34 +322,50 @@ impl Operations {
         self.allocation_refusal(&record, &wanted.tenant, wanted.allow_unhealthy).is_none().then_some((stored, record))
     }
 
-    /// `accepted` is from [`Self::accepted_host`], if neither the host nor the rules have changed since.
     async fn allocate_in(
         &self,
         tx: &mut Tx,
         caller: &Caller,
         site: &SiteNetwork,
         wanted: Allocation,
-        accepted: Option<HostRecord>,
-        now: Timestamp,
+        known: Foreknowledge,
+        outlook: &Outlook,
     ) -> Result<Allocated, DetailedError> {
+        let now = Timestamp::now();
+        let is_supposed = matches!(known, Foreknowledge::Supposed(_));
+        let accepted = match known {
+            Foreknowledge::Nothing => None,
+            Foreknowledge::Accepted(record) | Foreknowledge::Supposed(record) => Some(record),
+        };
         let record = self.available_host(tx, caller, &wanted, accepted).await?;
         let Allocation { host, id, tenant, mut config, network, metadata, spared, .. } = wanted;
         if let Some(id) = id {
             check_id_is_free(tx, id).await?;
         }
-        self.check_no_server_has(&tenant, &metadata.name)?;
+        // The site in memory does not know of the releases that a check supposes. Its transaction compares the names too.
+        if outlook.released.is_empty() {
+            self.check_no_server_has(&tenant, &metadata.name)?;
+        }
         let id = id.unwrap_or_else(|| InstanceId::at(now));
 
         self.check_group(tx, &mut config, &tenant, None).await?;
-        self.admit_infiniband(tx, &mut config, &tenant, &record).await?;
+        let unusable_port = self.admit_partitions(tx, &mut config, &tenant, &record).await?;
+        // The ports of a host that is being released go down with each restart.
+        if let Some(refusal) = unusable_port.filter(|_| !is_supposed) {
+            return Err(refusal);
+        }
         let services = wanted_services(tx, &config, &tenant, &record).await?;
         let mut vpcs = tx.vpcs_of_prefixes(&requested_prefixes(&network)).await?;
         vpcs.retain(|vpc| caller.sees(&vpc.tenant));
-        let interfaces = self.admitted_interfaces(&network, &vpcs, &tenant, &record, &[])?;
-        check_uncontested(tx, &vpcs, &[]).await?;
-        let wanted = Wanted { interfaces: &interfaces, present: &[], spared: &spared };
-        let interfaces = allocate_sparing(tx, site, &vpcs, id, wanted, now).await;
-        let interfaces = interfaces.map_err(|error| OpError::from(error).about("config.network.interfaces"))?;
+        let interfaces = if outlook.has_new_vpc {
+            vec![stand_in_interface()]
+        } else {
+            let interfaces = self.admitted_interfaces(&network, &vpcs, &tenant, &record, &[])?;
+            check_uncontested(tx, &vpcs, &[]).await?;
+            let wanted = Wanted { interfaces: &interfaces, present: &[], spared: &spared };
+            let interfaces = allocate_sparing(tx, site, &vpcs, id, wanted, now).await;
+            interfaces.map_err(|error| OpError::from(error).about("config.network.interfaces"))?
+        };
 
         let mut instance = Instance {
             id,
@@ -310,7 +385,9 @@ impl Operations {
         };
         check_interfaces_serve(&instance.config, &instance, None, self.queries.switches())?;
         let installation = self.first_installation(tx, &record, &instance).await?;
-        check_size(tx, site, &instance, None).await?;
+        if !outlook.has_new_vpc {
+            check_size(tx, site, &instance, None).await?;
+        }
         change_services(&mut instance, services, now);
         store_new_instance(tx, caller, &record, &instance, installation).await?;
         let record = HostRecord { instance: Some(instance.clone()), ..record };
@@ -380,6 +457,34 @@ impl Operations {
         }
         let message = self.queries.tenant_message(what, record).filter(|message| !message.is_empty());
         message.unwrap_or_else(|| "its state or its health prevents that now".to_owned())
+    }
+}
+
+/// Returns the tenant of all requests, or the empty name if they have several.
+fn only_tenant(wanted: &[Allocation]) -> &str {
+    let first = wanted.first().map_or("", |first| first.tenant.as_str());
+    if wanted.iter().all(|one| one.tenant.is(first)) { first } else { "" }
+}
+
+/// Counts a host as taken, unless another tenant's reservation needs it.
+fn take_from_offer(offer: &mut Offer<'_>, site: &SiteCache, wanted: &Allocation) -> Result<(), DetailedError> {
+    let Some(record) = site.host(&wanted.host) else { return Ok(()) };
+    if offer.is_needed_by_others(wanted.tenant.as_str(), &record) {
+        let reason = "another tenant's reservation needs it".to_owned();
+        return Err(OpError::Unallocatable { host: wanted.host.clone(), reason }.into());
+    }
+    offer.note_taken(wanted.tenant.as_str(), &record);
+    Ok(())
+}
+
+/// Returns the audit log's words for a batch, with the first few of its instances.
+fn describe_batch(added: &[&Instance]) -> String {
+    const MAX_NAMED: usize = 4;
+    let named = Vec::from_iter(added.iter().take(MAX_NAMED).map(|instance| instance.id_and_name())).join(", ");
+    match added.len() {
+        1 => format!("allocated instance {named}"),
+        count if count <= MAX_NAMED => format!("allocated {count} instances: {named}"),
+        count => format!("allocated {count} instances: {named}, …"),
     }
 }
 

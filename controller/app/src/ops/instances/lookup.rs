@@ -154,7 +154,7 @@ impl Operations {
                 instances.extend(Some(ended(last, &history)).filter(is_seen));
             }
         }
-        if *caller.role() == Role::Viewer {
+        if caller.only_reads() {
             instances.iter_mut().filter_map(|instance| instance.config.as_mut()).for_each(mask_secrets);
         }
         Ok(instances)

@@ -283,7 +283,7 @@ fn describe(item: &NamedItem, owner: &Owner) -> String {
 
 /// A URL's path can be a secret too, which a viewer does not get.
 fn image_view(caller: &Caller, item: &NamedItem, image: &DiskImage) -> tenants::Image {
-    let may_use = caller.role().has(Permission::ManageInstances);
+    let may_use = caller.may(Permission::ManageInstances);
     tenants::Image {
         name: item.name.clone(),
         tenant: item.tenant.clone(),

@@ -2,26 +2,25 @@
 
 use std::{
     cmp::Reverse,
-    collections::{BTreeMap, BTreeSet, VecDeque},
-    sync::Arc,
+    collections::{BTreeMap, BTreeSet},
 };
 
-use fleet::{HostRecord, SiteCache, TenantName, hardware::HardwareSummary};
-use proto::forge::{self, instance_operating_system_config::Variant};
+use fleet::HostRecord;
+use proto::forge;
 use store::Author;
 
 use super::{allocate::MAX_BATCH_SIZE, lookup::tenant_in};
-use crate::{
-    ops::{
-        caller::{Caller, Permission},
-        context::Operations,
-        detailed_error::{DetailedError, field_error},
-        error::OpError,
-        infiniband::has_ports_for,
-        reason::Reason,
-        vacancies::host_type,
+use crate::ops::{
+    caller::{Caller, Permission},
+    context::Operations,
+    detailed_error::{DetailedError, field_error},
+    error::OpError,
+    free_hosts::{
+        offer::{Verdict, Wish},
+        outlook::Outlook,
     },
-    rule_packs::Availability,
+    reason::Reason,
+    vacancies::{Horizon, host_type},
 };
 
 /// Hosts that look free and may refuse the request before the search ends: each try takes the writer.
@@ -38,8 +37,7 @@ pub(in crate::ops) struct SkippedHosts {
 }
 
 impl Operations {
-    /// Allocates the first host by name that fits the request and that a tenant can get. Hosts on which a rollout is
-    /// being tried come later. For an image, hosts without a disk for usual images come last.
+    /// Allocates the first host that fits the request, in the order in which the site offers hosts to its tenant.
     pub async fn allocate_any_host_detailed(
         &self,
         caller: &Caller,
@@ -75,33 +73,22 @@ impl Operations {
         }
         let mut skipped = SkippedHosts::default();
         let mut refusals = 0;
-        let os = request.config.as_ref().and_then(|config| config.os.as_ref());
-        let has_image = matches!(os.and_then(|os| os.variant.as_ref()), Some(Variant::Image(_)));
-        let mut by_name = self.hosts_by_preference(&site);
-        let mut last = VecDeque::new();
+        let outlook = Outlook::default();
+        let wish = Wish { tenant: tenant_of(caller, &request), request: &request };
+        let mut offer = self.offer(&site, wish.tenant, &outlook).await;
+        let preference = offer.preference(wish);
         let mut full = BTreeMap::new();
-        while let Some((stored, is_last)) =
-            by_name.next().map(|one| (one, false)).or_else(|| Some((last.pop_front()?, true)))
-        {
+        for stored in preference.sorted(site.after("").filter(|record| fits(record, &request))) {
             // DPUs must not wait for a long search.
             tokio::task::consume_budget().await;
             let id = &stored.host.id;
-            let fits = fits(&stored, &request)
-                && !full.contains_key(host_type(&stored))
-                && has_ports_for(&stored, self.queries.switches(), request.config.as_ref());
-            let Some(record) = fits.then(|| site.current(id)).flatten() else { continue };
-            if has_image && !is_last && HardwareSummary::cached(&record).only_4k_sectors {
-                last.push_back(stored);
+            if full.contains_key(host_type(&stored)) {
                 continue;
             }
-            let cause = match self.queries.availability_for(
-                &record,
-                TenantName::from_optional(tenant_of(caller, &request)).as_ref(),
-                request.allow_unhealthy_machine,
-            ) {
-                Availability::Busy(_) => continue,
-                Availability::Unallocatable(blocker) => blocker.cause(),
-                Availability::Free => {
+            let cause = match offer.ask(wish, &stored, Horizon::Now) {
+                Verdict::No => continue,
+                Verdict::Withheld(cause) => cause,
+                Verdict::Yes(_) => {
                     let Some(_claim) = self.claims.claim(id) else { continue };
                     let named = forge::InstanceAllocationRequest { machine_id: Some(id.into()), ..request.clone() };
                     let refusal = match self.allocate_chosen(caller, named).await {
@@ -131,7 +118,7 @@ impl Operations {
                     cause
                 }
             };
-            skipped.add(&record, cause);
+            skipped.add(&stored, cause);
         }
         if let Some(refusal) = full.into_values().next() {
             return Err(refusal);
@@ -139,27 +126,6 @@ impl Operations {
         // States and numbers of hosts are the operators'.
         let skipped = if caller.role().is_for_tenants() { SkippedHosts::default() } else { skipped };
         Err(OpError::FailedPrecondition(skipped.describe(&request)).because(Reason::NoCapacity).into())
-    }
-
-    /// Returns each host once, by name. The free ones with an unproven fleet configuration come after the others, and
-    /// those that were given back as broken come last.
-    fn hosts_by_preference<'a>(&'a self, site: &'a SiteCache) -> impl Iterator<Item = Arc<HostRecord>> + Send + 'a {
-        let mut by_name = site.after("").fuse();
-        let mut unproven = VecDeque::new();
-        let mut reported = VecDeque::new();
-        std::iter::from_fn(move || {
-            for record in by_name.by_ref() {
-                if record.reported_issue().is_some() {
-                    reported.push_back(record);
-                    continue;
-                }
-                if record.instance.is_some() || !self.has_unproven_config(&record) {
-                    return Some(record);
-                }
-                unproven.push_back(record);
-            }
-            unproven.pop_front().or_else(|| reported.pop_front())
-        })
     }
 
     /// Allocates all instances or none, and chooses a free host for each request that names none.
@@ -202,39 +168,48 @@ impl Operations {
         refused: &BTreeSet<String>,
     ) -> Result<Vec<forge::InstanceAllocationRequest>, OpError> {
         let site = self.store.cached().await?;
-        let mut named = requests.to_vec();
-        let taken = BTreeSet::from_iter(requests.iter().filter_map(|one| Some(one.machine_id.as_ref()?.id.as_str())));
-        let is_taken =
-            |record: &HostRecord| [record.host.id.as_str(), &record.host.name].iter().any(|it| taken.contains(it));
-        for record in self
-            .hosts_by_preference(&site)
-            .filter(|record| !is_taken(record) && !refused.contains(record.host.id.as_str()))
-        {
-            tokio::task::consume_budget().await;
-            let mut open = named.iter_mut().filter(|one| takes_any_host(one)).peekable();
-            if open.peek().is_none() {
-                break;
-            }
-            let is_for = |one: &&mut forge::InstanceAllocationRequest| {
-                let availability = |it| {
-                    let tenant = TenantName::from_optional(tenant_of(caller, one));
-                    self.queries.availability_for(&it, tenant.as_ref(), one.allow_unhealthy_machine)
-                };
-                fits(&record, one)
-                    && has_ports_for(&record, self.queries.switches(), one.config.as_ref())
-                    && site.current(&record.host.id).map(availability) == Some(Availability::Free)
-            };
-            if let Some(one) = open.find(is_for) {
-                one.machine_id = Some((&record.host.id).into());
+        let outlook = Outlook::default();
+        let mut offer = self.offer(&site, "", &outlook).await;
+        let mut taken = refused.clone();
+        for request in requests {
+            let chosen = request.machine_id.as_ref().and_then(|host| site.find(&host.id).ok());
+            if let Some(record) = chosen.filter(|_| !takes_any_host(request)).and_then(|it| site.host(&it.host.id)) {
+                offer.note_taken(tenant_of(caller, request), &record);
+                taken.insert(record.host.id.to_string());
             }
         }
-        let Some((index, unmet)) = named.iter().enumerate().find(|(_, one)| takes_any_host(one)) else {
-            return Ok(named);
-        };
-        Err(OpError::InBatch {
-            index,
-            error: Box::new(OpError::FailedPrecondition(SkippedHosts::default().describe(unmet))),
-        })
+        let mut vacant = Vec::from_iter(site.after("").filter(|record| record.instance.is_none()));
+        vacant.retain(|record| !taken.contains(record.host.id.as_str()));
+        let mut named = requests.to_vec();
+        // The requests of a batch are mostly alike, and then go on with the hosts where the last one has stopped.
+        let mut candidates = Vec::new().into_iter();
+        let mut last_need = None;
+        for (index, request) in requests.iter().enumerate().filter(|(_, one)| takes_any_host(one)) {
+            let wish = Wish { tenant: tenant_of(caller, request), request };
+            let need = Some((&request.config, &request.instance_type_id, request.allow_unhealthy_machine));
+            if need != last_need {
+                let fitting = vacant.iter().filter(|record| fits(record, request)).cloned();
+                candidates = Vec::from_iter(offer.preference(wish).sorted(fitting)).into_iter();
+                last_need = need;
+            }
+            let host = loop {
+                tokio::task::consume_budget().await;
+                let Some(record) = candidates.next() else {
+                    let error = OpError::FailedPrecondition(SkippedHosts::default().describe(request));
+                    return Err(OpError::InBatch { index, error: Box::new(error) });
+                };
+                if !taken.contains(record.host.id.as_str())
+                    && matches!(offer.take(wish, &record, Horizon::Now), Verdict::Yes(_))
+                {
+                    break record.host.id.clone();
+                }
+            };
+            taken.insert(host.to_string());
+            if let Some(one) = named.get_mut(index) {
+                one.machine_id = Some((&host).into());
+            }
+        }
+        Ok(named)
     }
 }
 

@@ -9,8 +9,10 @@
 //!
 //! An update of an instance replaces all its labels. A client that knows nothing of protection would end it unasked.
 
+use data_encoding::HEXLOWER;
 use fleet::Instance;
 use proto::forge::{self, instance_operating_system_config::Variant};
+use sha2::{Digest as _, Sha256};
 
 use crate::ops::{error::OpError, reason::Reason};
 
@@ -18,6 +20,18 @@ use crate::ops::{error::OpError, reason::Reason};
 pub(in crate::ops) const PROTECTED: &str = "rackgate/protected";
 /// This label holds the name of the image, of which the config has only the URL and the checksum.
 pub(in crate::ops) const IMAGE_NAME: &str = "rackgate/image";
+
+/// The name of an SSH key follows this. The label holds the digest of the public key that the name stood for.
+pub(in crate::ops) const KEY_NAME_PREFIX: &str = "rackgate/key/";
+
+/// A digest keeps this many hex digits of the SHA-256 hash.
+const DIGEST_DIGITS: usize = 32;
+
+pub(in crate::ops) fn digest(text: &str) -> String {
+    let mut digits = HEXLOWER.encode(&Sha256::digest(text));
+    digits.truncate(DIGEST_DIGITS);
+    digits
+}
 
 /// Says whether the sender of an update knows what [`IMAGE_NAME`] means.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -65,7 +79,7 @@ pub(super) fn metadata_after_update(
 }
 
 /// An image stays the same one with another disk, CA or URL.
-fn image_checksum(config: &forge::InstanceConfig) -> Option<&str> {
+pub(super) fn image_checksum(config: &forge::InstanceConfig) -> Option<&str> {
     let Variant::Image(image) = config.os.as_ref()?.variant.as_ref()? else { return None };
     Some(if image.sha256.is_empty() { image.sha512.as_str() } else { image.sha256.as_str() })
 }

@@ -11,13 +11,15 @@ use types::Timestamp;
 
 use super::{
     actual_status::{actual_status, terminated_status},
-    held_release::is_release_held,
     install_view::installation_details,
     interface_view::interface_statuses,
 };
 use crate::{
     findings::INSTANCE_REFUSAL,
-    ops::infiniband::{interface_status, link_trouble},
+    ops::{
+        held_release::is_release_held,
+        infiniband::{interface_status, link_trouble},
+    },
     rule_packs::RuleQueries,
     status::{conditions::Condition, power::is_stopped},
 };

@@ -11,6 +11,7 @@
 
 mod addresses;
 pub(super) mod deletion;
+pub(super) mod deletions_ahead;
 pub(super) mod limits;
 mod name_reuse;
 mod precount;

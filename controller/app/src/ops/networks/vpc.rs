@@ -4,14 +4,18 @@ use std::collections::HashMap;
 
 use fleet::{
     Networks, SiteCache, Virtualization, Vpc, VpcDns, VpcId, VpcPrefix,
-    network::{Holder, overlap, parse_domain, parse_nameservers},
+    network::{Holder, parse_domain, parse_nameservers},
 };
 use ipnet::IpNet;
 use proto::site;
 use store::{StoreError, Tx};
 use types::Timestamp;
 
-use super::{name_reuse::free_name_of_vpc, vpc_labels::parse_labels};
+use super::{
+    deletions_ahead::{Deletions, VpcPremises, check_room_for_servers},
+    name_reuse::free_name_of_vpc,
+    vpc_labels::parse_labels,
+};
 use crate::{
     network::{VpcError, create_segment, delete_segment, free_prefix, peer_vpcs, plan_vpc, set_source_check},
     ops::{
@@ -80,6 +84,25 @@ impl Operations {
         caller: &Caller,
         request: &site::CreateVpcRequest,
     ) -> Result<Vpc, DetailedError> {
+        self.create_vpc_on(caller, request, VpcPremises::default()).await
+    }
+
+    /// Returns the refusal that a new VPC would get even after a wait.
+    pub(in crate::ops) async fn check_vpc(
+        &self,
+        caller: &Caller,
+        request: &site::CreateVpcRequest,
+        premises: VpcPremises<'_>,
+    ) -> Result<(), DetailedError> {
+        self.create_vpc_on(&caller.on_trial(), request, premises).await.map(drop)
+    }
+
+    async fn create_vpc_on(
+        &self,
+        caller: &Caller,
+        request: &site::CreateVpcRequest,
+        premises: VpcPremises<'_>,
+    ) -> Result<Vpc, DetailedError> {
         caller.require(Permission::ManageBelongings)?;
         let site = &*self.active_network()?;
         check_network_name(&request.name)?;
@@ -104,11 +127,17 @@ impl Operations {
         // The writer is not taken for a tenant that is at its limit, unless the request may be a repeat.
         let cached = self.store.cached().await?;
         let is_new = cached_vpc(&cached.networks(), caller, &request.name).is_none();
-        if is_new {
-            check_prefixes_of_tenant(&cached, caller, tenant, prefixes.len())?;
+        if is_new && !caller.is_on_trial() {
+            check_prefixes_of_tenant(&cached, caller, tenant, prefixes.len(), &[])?;
         }
         let (mut tx, cache) = self.begin_counting(caller).await?;
         let owner = self.admit_tenant(&mut tx, caller, tenant.as_str()).await?;
+        let deletions = if caller.is_on_trial() {
+            let replaced = find_vpc(&mut tx, caller, premises.replaced).await?.filter(|vpc| tenant.is(&vpc.tenant));
+            self.suppose_deletions(&mut tx, &cache, tenant, replaced).await?
+        } else {
+            Deletions::now(&cache, tenant)
+        };
         let blocks = owner.blocks;
         let name = caller.name_to_store(&request.name)?;
         let unlabelled = site::CreateVpcRequest { labels: HashMap::new(), ..request.clone() };
@@ -117,16 +146,15 @@ impl Operations {
             tx.confirm().await?;
             return Ok(earlier);
         }
-        check_prefixes_of_tenant(&cache, caller, tenant, prefixes.len())?;
-        let being_deleted = prefixes_being_deleted(&cache, tenant);
-        check_not_being_deleted(&prefixes, &being_deleted)?;
+        check_prefixes_of_tenant(&cache, caller, tenant, prefixes.len(), &deletions.finished)?;
+        deletions.check_free(&prefixes)?;
         let holder = Holder::vpc(&name, tenant.as_str(), virtualization);
         let of_site = self.own_claims(&mut tx, &cache).await?;
         if prefixes.is_empty() {
             let is_usable = |prefix| of_site.leaves_free(prefix, &holder);
             let found = free_prefix(&mut tx, site, virtualization, &blocks, is_usable).await.map_err(OpError::from)?;
             if found.is_none() {
-                check_not_being_deleted(&blocks, &being_deleted)?;
+                deletions.check_free(&blocks)?;
             }
             prefixes.push(found.ok_or_else(|| no_free_prefix(&blocks))?);
         }
@@ -169,6 +197,7 @@ impl Operations {
             tx.set_vpc_source_check(vpc.id, false).await?;
             vpc.source_check = false;
         }
+        check_room_for_servers(&mut tx, &vpc, premises.servers).await?;
         self.check_fits_rollout(caller, &vpc)?;
         of_site.check_free(&prefixes, &holder).map_err(|error| told_of_claim(caller, error))?;
         tx.describe_for(&vpc.tenant, format!("created VPC {}", vpc.name));
@@ -306,30 +335,16 @@ impl Operations {
     }
 }
 
-fn prefixes_being_deleted(cache: &SiteCache, tenant: &TenantName) -> Vec<IpNet> {
-    let networks = cache.networks();
-    let vpcs = networks.vpcs().filter(|vpc| tenant.is(&vpc.tenant) && cache.is_deleting_vpc(vpc.id));
-    vpcs.flat_map(|vpc| &vpc.prefixes).flat_map(VpcPrefix::nets).collect()
-}
-
-/// Tells a tenant that wants the prefix of a VPC that it has deleted why it has to wait.
-fn check_not_being_deleted(wanted: &[IpNet], being_deleted: &[IpNet]) -> Result<(), DetailedError> {
-    let Some(prefix) = being_deleted.iter().find(|held| wanted.iter().any(|net| overlap(net, held))) else {
-        return Ok(());
-    };
-    let why = format!("{prefix} belongs to a VPC that is being deleted: try again later, or take another prefix");
-    Err(field_error(OpError::FailedPrecondition, "prefixes", why).because(Reason::TryAgain))
-}
-
 /// Refuses `more` prefixes, or at least one, for a tenant that would have too many.
 fn check_prefixes_of_tenant(
     cache: &SiteCache,
     caller: &Caller,
     tenant: &TenantName,
     more: usize,
+    gone: &[VpcId],
 ) -> Result<(), OpError> {
-    let has =
-        || cache.networks().vpcs().filter(|vpc| tenant.is(&vpc.tenant)).map(|vpc| vpc.prefixes.len()).sum::<usize>();
+    let counts = |vpc: &&Vpc| tenant.is(&vpc.tenant) && !gone.contains(&vpc.id);
+    let has = || cache.networks().vpcs().filter(counts).map(|vpc| vpc.prefixes.len()).sum::<usize>();
     caller.check_tenant_limit(|| has() + more.saturating_sub(1), MAX_OF_TENANT, "prefixes in its VPCs")
 }
 
@@ -349,7 +364,7 @@ pub(super) async fn check_may_grow(
         ));
     }
     let tenant = TenantName::new(&vpc.tenant);
-    check_prefixes_of_tenant(cache, caller, &tenant, more)?;
+    check_prefixes_of_tenant(cache, caller, &tenant, more, &[])?;
     check_blocks(tx, caller, &tenant, &vpc.holder(), prefixes).await
 }
 

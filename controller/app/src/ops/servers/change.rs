@@ -28,7 +28,7 @@ use proto::{
 use super::{
     errors::{with_network_field, with_server_field, within_next_system},
     find::{find_server, no_such_server},
-    labels::{PROTECTED, set_label},
+    labels::{PLACEMENT_GROUP_SIZE, PROTECTED, set_label},
     request::{resolve_partition, resolve_security_group},
     system::with_system,
     unchanged::check_unchanged,
@@ -37,7 +37,7 @@ use crate::ops::{
     bounds::check_key_count,
     caller::{Caller, Permission},
     context::Operations,
-    detailed_error::DetailedError,
+    detailed_error::{DetailedError, invalid_field},
     fields::{check_description, check_label_count, check_unreserved, check_version, parse_version, required_text},
     instances::reserved_labels::ImageLabel,
     tenant_name::{TenantFilter, TenantName},
@@ -80,6 +80,9 @@ impl Operations {
             && (name.is_empty() || *name != shown.partition)
         {
             config.infiniband = resolve_partition(&cache, &tenant, name)?;
+        }
+        if request.placement_group_size > 0 && shown.placement_group.is_empty() {
+            return Err(invalid_field("placement_group_size", "is only for an instance of a placement group"));
         }
         change_labels(&mut metadata.labels, request);
 
@@ -138,6 +141,9 @@ fn change_labels(labels: &mut Vec<forge::Label>, request: &UpdateServerRequest) 
     labels.retain(|label| request.labels.contains_key(&label.key) || !request.remove_labels.contains(&label.key));
     for (key, value) in BTreeMap::from_iter(&request.labels) {
         set_label(labels, key, value);
+    }
+    if request.placement_group_size > 0 {
+        set_label(labels, PLACEMENT_GROUP_SIZE, &request.placement_group_size.to_string());
     }
     if let Some(protected) = request.protected {
         set_label(labels, PROTECTED, &protected.to_string());

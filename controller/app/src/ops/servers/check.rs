@@ -1,31 +1,26 @@
 //! Says whether a request for servers would be accepted, so that a client deletes nothing for a successor that would not.
 //!
-//! It takes the steps of `create` up to the choice of hosts, as if the servers that the client names were released, and
-//! their hosts were wiped already. It reserves nothing, so another tenant can still be faster.
+//! It runs the creation itself, in a transaction that is rolled back. It takes the servers that the client names as
+//! released, and all releases as finished that nothing is known to hold up. So a request that is refused now and passes here
+//! only has to wait. A check keeps no host: without a reservation, another tenant can still be faster.
 
 use std::collections::BTreeSet;
 
-use fleet::{HostRecord, Instance};
+use fleet::Instance;
 use proto::tenants::{CreateServersRequest, ServersCheck};
-use types::Timestamp;
 
 use super::{
-    create::requested_tenant,
-    existing::wanted_servers,
+    create::{Premises, requested_tenant},
     labels::{PLACEMENT_GROUP, SAME, label},
-    placement::Demand,
-    request::server_names,
-    room::Leaving,
 };
 use crate::ops::{
     caller::{Caller, Permission},
     context::Operations,
-    detailed_error::{DetailedError, invalid_field},
-    instances::held_release::is_release_held,
-    tenants::{
-        accounts::check_tenant_exists,
-        capacity::{count_for_quota, hosts_of, type_of},
-    },
+    detailed_error::{DetailedError, field_error, invalid_field},
+    error::OpError,
+    free_hosts::outlook::Outlook,
+    tenants::capacity::{hosts_of, type_of},
+    vacancies::Horizon,
 };
 
 /// Limit for the servers that a check names or counts.
@@ -40,51 +35,42 @@ impl Operations {
             ("broken", check.broken.len()),
             ("others", check.others as usize),
             ("others_elsewhere", check.others_elsewhere as usize),
+            ("others_in_vpc", check.others_in_vpc as usize),
         ];
         if let Some((field, _)) = counts.iter().find(|(_, count)| *count > MAX_SERVERS) {
             return Err(invalid_field(field, format_args!("more than {MAX_SERVERS}")));
         }
         let request = &decided_request(check)?;
-        let tenant = requested_tenant(caller, request)?;
-        let names = server_names(request)?;
-        let cache = self.store.cached().await?;
-        check_tenant_exists(&cache, caller, &tenant)?;
-
-        let hosts = hosts_of(&cache, &tenant);
+        let hosts = hosts_of(&*self.store.cached().await?, &requested_tenant(caller, request)?);
         let mut live: Vec<&Instance> = hosts.iter().filter_map(|record| record.instance.as_ref()).collect();
         live.retain(|instance| instance.deletion_requested_at.is_none());
         let released = released_with(&live, check, request);
-        live.retain(|instance| released.iter().all(|other| other.id != instance.id));
-        let wanted = wanted_servers(request, &names, &live)?;
-        let missing = wanted.iter().filter(|server| server.existing.is_none()).count();
-        let completed = self.completed_request(&cache, caller, request, &live);
-        let mut order = self.order(&cache, caller, &tenant, &completed, missing.max(1), &live)?;
-        if check.skips_hosts || missing == 0 {
-            return Ok(());
-        }
-
-        order.count += check.others as usize;
-        let is_held = |record: &HostRecord| {
-            cache.current(&record.host.id).is_some_and(|now| is_release_held(&now, &self.queries, Timestamp::now()))
-        };
-        let is_released =
-            |record: &HostRecord| record.instance.as_ref().is_some_and(|one| one.deletion_requested_at.is_some());
-        let held = hosts.iter().filter(|record| is_released(record) && is_held(record));
-        let lasting: Vec<&Instance> = held.filter_map(|record| record.instance.as_ref()).chain(live).collect();
-        let exempt = self.settings.max_unfinished_releases();
-        let elsewhere = check.others_elsewhere as usize;
-        order.keep_types_within_quota(&cache, |of_type| {
-            count_for_quota(lasting.iter().copied(), of_type, exempt) + elsewhere
-        })?;
-
         let broken = BTreeSet::from_iter(&check.broken);
-        let sound = released.iter().filter(|instance| !broken.contains(&instance.id.to_string()));
-        let leaving: Leaving = sound.map(|instance| instance.host.clone()).collect();
-        self.settle_placement_group(&cache, &mut order, &completed, &leaving).await?;
-        if order.host.is_some() || self.has_room(&cache, &order, &leaving, order.count).await? {
-            return Ok(());
+        let outlook = Outlook {
+            horizon: Horizon::Soon,
+            released: released.iter().map(|instance| instance.id).collect(),
+            broken: released.iter().map(|instance| instance.id).filter(|id| broken.contains(&id.to_string())).collect(),
+            has_new_vpc: check.skips_vpc,
+            others_in_vpc: check.others_in_vpc as usize,
+        };
+        let premises = Premises {
+            outlook,
+            others: check.others as usize,
+            others_elsewhere: check.others_elsewhere as usize,
+            skips_hosts: check.skips_hosts,
+        };
+        self.create_servers_on(&caller.on_trial(), request, &premises).await.map(drop).map_err(with_way_out)
+    }
+}
+
+/// Tells a client whose VPC stays full what helps.
+fn with_way_out(refusal: DetailedError) -> DetailedError {
+    match refusal.fault() {
+        Some(fault) if fault.field == "vpc" && matches!(refusal.error(), OpError::Exhausted(_)) => {
+            let why = format!("{}; no release will free enough, so add a prefix to the VPC first", fault.why);
+            field_error(OpError::Exhausted, "vpc", why)
         }
-        Err(Demand { order: &order, excluded_hosts: BTreeSet::new() }.no_capacity())
+        _ => refusal,
     }
 }
 

@@ -19,6 +19,8 @@
 //! 5. Choose hosts from the cache, and allocate them in one transaction. Not every allocation takes the lock,
 //!    so the transaction checks the hosts, the names and the quota again.
 //! 6. If one host refuses, the transaction stores nothing. Repeat step 5 without that host.
+//!
+//! A check takes the same steps, with other [`Premises`], in a transaction that is rolled back.
 
 use std::collections::BTreeSet;
 
@@ -27,6 +29,7 @@ use proto::{
     MachineId, forge,
     tenants::{CreateServersRequest, Server},
 };
+use types::Timestamp;
 
 use super::{
     existing::{completed_from, is_member, wanted_servers},
@@ -34,7 +37,6 @@ use super::{
     order::Order,
     placement::Demand,
     request::{hostname_of, request_digest, server_names},
-    room::Leaving,
 };
 use crate::ops::{
     bounds::check_key_count,
@@ -43,16 +45,44 @@ use crate::ops::{
     detailed_error::{DetailedError, invalid_field},
     error::OpError,
     fields::{check_label_count, instance_id, required_text, short_text},
+    free_hosts::outlook::Outlook,
+    held_release::will_release_end,
     instances::{
-        allocate::InstanceNames,
+        allocate::{InstanceNames, Terms},
         warnings::{joined, system_warning},
     },
     tenant_name::TenantName,
-    tenants::{accounts::check_tenant_exists, capacity::hosts_of},
+    tenants::{
+        accounts::check_tenant_exists,
+        capacity::{count_for_quota, hosts_of},
+    },
+    vacancies::Horizon,
 };
 
 /// How many placements are tried before the request fails. Each try holds the database's writer.
 const MAX_TRIES: usize = 20;
+
+/// What a request for servers takes for granted. A real one has the default.
+#[derive(Default)]
+pub(super) struct Premises {
+    pub(super) outlook: Outlook,
+    /// So many more servers need a host in the same place.
+    pub(super) others: usize,
+    /// So many more need a host of the same type in any place.
+    pub(super) others_elsewhere: usize,
+    /// The request ends before the quota and the hosts are counted.
+    pub(super) skips_hosts: bool,
+}
+
+/// A request for servers, with the caller and the site that it meets.
+#[derive(Clone, Copy)]
+struct Asked<'a> {
+    cache: &'a SiteCache,
+    caller: &'a Caller,
+    tenant: &'a TenantName,
+    request: &'a CreateServersRequest,
+    premises: &'a Premises,
+}
 
 impl Operations {
     /// Chooses hosts and allocates them in one transaction. The same request again returns the same servers.
@@ -61,51 +91,71 @@ impl Operations {
         caller: &Caller,
         request: &CreateServersRequest,
     ) -> Result<Vec<Server>, DetailedError> {
-        caller.require(Permission::ManageInstances)?;
-        let tenant = requested_tenant(caller, request)?;
-        let names = server_names(request)?;
-
-        let placing = self.placing.lock().await;
-        let cache = self.store.cached().await?;
-        // A host on the site's own network needs no VPC, so its allocation can be the first that names its tenant.
-        if request.network.as_ref().is_none_or(|network| !network.auto) {
-            check_tenant_exists(&cache, caller, &tenant)?;
-        }
-        let ids = Box::pin(self.create_missing_servers(&cache, caller, &tenant, &names, request)).await?;
-        drop(placing);
-
+        let ids = self.create_servers_on(caller, request, &Premises::default()).await?;
         let cache = self.store.cached().await?;
         let hosts = ids.into_iter().filter_map(|id| cache.host_of_instance(id));
         Ok(hosts.filter_map(|host| self.server_view(&cache, caller, &host)).collect())
     }
 
     /// Returns the ids of all servers that the request asks for, in the order of the names.
-    async fn create_missing_servers(
+    pub(super) async fn create_servers_on(
         &self,
-        cache: &SiteCache,
         caller: &Caller,
-        tenant: &TenantName,
-        names: &[String],
         request: &CreateServersRequest,
+        premises: &Premises,
     ) -> Result<Vec<InstanceId>, DetailedError> {
+        caller.require(Permission::ManageInstances)?;
+        let tenant = &requested_tenant(caller, request)?;
+        let names = server_names(request)?;
+
+        let _placing = self.placing.lock().await;
+        let cache = &*self.store.cached().await?;
+        // A host on the site's own network needs no VPC, so its allocation can be the first that names its tenant.
+        if request.network.as_ref().is_none_or(|network| !network.auto) {
+            check_tenant_exists(cache, caller, tenant)?;
+        }
         let hosts = hosts_of(cache, tenant);
         let mut live: Vec<&Instance> = hosts.iter().filter_map(|record| record.instance.as_ref()).collect();
-        live.retain(|instance| instance.deletion_requested_at.is_none());
+        live.retain(|instance| premises.outlook.keeps(instance));
         live.sort_by(|one, other| one.metadata.name.cmp(&other.metadata.name));
-        let wanted = wanted_servers(request, names, &live)?;
+        let wanted = wanted_servers(request, &names, &live)?;
         let missing: Vec<String> =
             wanted.iter().filter(|server| server.existing.is_none()).map(|server| server.name.clone()).collect();
 
         let mut created = Vec::new();
         if !missing.is_empty() {
-            created = self.allocate_servers(cache, caller, tenant, &missing, request, &live).await?;
+            let asked = Asked { cache, caller, tenant, request, premises };
+            created = Box::pin(self.allocate_servers(asked, &missing, &live)).await?;
         }
         let mut created = created.into_iter();
         Ok(wanted.iter().filter_map(|server| server.existing.or_else(|| created.next())).collect())
     }
 
+    /// Returns how many of a tenant's hosts of a type count against its quota, in an outlook.
+    fn count_in_outlook(&self, Asked { cache, tenant, premises, .. }: Asked<'_>, instance_type: &str) -> usize {
+        let outlook = &premises.outlook;
+        if outlook.horizon == Horizon::Now {
+            return self.count_of(cache, tenant, instance_type);
+        }
+        let now = Timestamp::now();
+        let hosts = hosts_of(cache, tenant);
+        let mut held = Vec::new();
+        let mut kept = Vec::new();
+        for instance in hosts.iter().filter_map(|record| record.instance.as_ref()) {
+            if outlook.keeps(instance) {
+                kept.push(instance);
+            } else if cache.current(&instance.host).is_some_and(|host| !will_release_end(&host, &self.queries, now)) {
+                held.push(Instance {
+                    deletion_requested_at: instance.deletion_requested_at.or(Some(now)),
+                    ..instance.clone()
+                });
+            }
+        }
+        count_for_quota(held.iter().chain(kept), instance_type, self.settings.max_unfinished_releases())
+    }
+
     /// Returns the request with what it takes over from the group that it grows, if it grows one.
-    pub(super) fn completed_request(
+    fn completed_request(
         &self,
         cache: &SiteCache,
         caller: &Caller,
@@ -123,26 +173,31 @@ impl Operations {
     /// Allocates one host for each name, and returns the instances' ids in the order of the names.
     async fn allocate_servers(
         &self,
-        cache: &SiteCache,
-        caller: &Caller,
-        tenant: &TenantName,
+        asked: Asked<'_>,
         names: &[String],
-        request: &CreateServersRequest,
         live: &[&Instance],
     ) -> Result<Vec<InstanceId>, DetailedError> {
+        let Asked { cache, caller, tenant, request, premises } = asked;
+        let Premises { outlook, others, others_elsewhere, skips_hosts } = premises;
         // A paused site or a missing audit reason would fail on every host, so no host is tried.
         self.store.check_pause()?;
-        if let Some(author) = caller.author() {
+        if let Some(author) = caller.author().filter(|_| !caller.is_on_trial()) {
             author.check_reason()?;
         }
         let digest = request_digest(request);
         let request = &self.completed_request(cache, caller, request, live);
         let mut order = self.order(cache, caller, tenant, request, names.len(), live)?;
+        if *skips_hosts {
+            return Ok(Vec::new());
+        }
+        order.count += others;
         order.template.metadata.get_or_insert_default().labels.push(new_label(REQUEST_DIGEST, &digest));
-        order.keep_types_within_quota(cache, |instance_type| self.count_of(cache, tenant, instance_type))?;
-        self.settle_placement_group(cache, &mut order, request, &Leaving::new()).await?;
+        order.keep_types_within_quota(cache, |of_type| self.count_in_outlook(asked, of_type) + others_elsewhere)?;
+        self.settle_placement_group(cache, &mut order, request, outlook).await?;
 
-        let mut demand = Demand { order: &order, excluded_hosts: BTreeSet::new() };
+        let terms = Terms { names: InstanceNames::Unique, prefixes: order.prefixes, outlook };
+        let mut demand =
+            Demand { order: &order, outlook, others_elsewhere: *others_elsewhere, excluded_hosts: BTreeSet::new() };
         // If the hosts run out, the reason why the last one refused tells the client more than "no capacity".
         let mut last_refusal = None;
         for _ in 0..MAX_TRIES {
@@ -151,7 +206,7 @@ impl Operations {
                 Err(error) => return Err(last_refusal.unwrap_or(error)),
             };
             let requests = hosts.iter().zip(names).map(|(host, name)| allocation_for(&order, request, host, name));
-            let allocated = self.allocate_together(caller, requests.collect(), InstanceNames::Unique, order.prefixes);
+            let allocated = self.allocate_together(caller, requests.collect(), terms);
             let refusal = match allocated.await {
                 Ok(instances) => return Ok(instance_ids(&instances)?),
                 Err(refusal) => refusal,

@@ -5,13 +5,11 @@
 //!
 //! The calls on instances can change any label, so a label never decides who owns a server. `Instance::tenant` does.
 
-use data_encoding::HEXLOWER;
 use fleet::Instance;
 use proto::forge;
-use sha2::{Digest as _, Sha256};
 
 use crate::ops::fields::RESERVED_LABEL_PREFIX;
-pub(super) use crate::ops::instances::reserved_labels::{IMAGE_NAME, PROTECTED};
+pub(super) use crate::ops::instances::reserved_labels::{IMAGE_NAME, KEY_NAME_PREFIX, PROTECTED, digest};
 
 /// This label holds the name in the request: `web` for the servers `web-1` and `web-2`.
 pub(super) const REQUEST_NAME: &str = Instance::SERVER_LABEL;
@@ -23,24 +21,19 @@ pub(super) const SAME: &str = "rackgate/same";
 pub(super) const BESIDE: &str = "rackgate/beside";
 /// This label holds the request's `placement_group`.
 pub(super) const PLACEMENT_GROUP: &str = "rackgate/placement-group";
+/// This label holds the stated size of its placement group.
+pub(super) const PLACEMENT_GROUP_SIZE: &str = "rackgate/placement-group-size";
 /// A server has this label if its request has described the interfaces in full.
 pub(super) const GIVEN_NETWORK: &str = "rackgate/network";
-/// The name of an SSH key follows this. The label holds the digest of the public key that the name stood for.
-pub(super) const KEY_NAME_PREFIX: &str = "rackgate/key/";
-
-/// A digest keeps this many hex digits of the SHA-256 hash.
-const DIGEST_DIGITS: usize = 32;
-
-pub(super) fn digest(text: &str) -> String {
-    let mut digits = HEXLOWER.encode(&Sha256::digest(text));
-    digits.truncate(DIGEST_DIGITS);
-    digits
-}
-
 /// Returns the value of an instance's label. A label without a value reads as empty.
 pub(super) fn label<'a>(instance: &'a Instance, key: &str) -> Option<&'a str> {
     let found = instance.metadata.labels.iter().find(|label| label.key == key)?;
     Some(found.value.as_deref().unwrap_or_default())
+}
+
+/// Returns the size that an instance states of its placement group, if it states one.
+pub(super) fn placement_group_size(instance: &Instance) -> Option<u32> {
+    label(instance, PLACEMENT_GROUP_SIZE)?.parse().ok()
 }
 
 pub(super) fn new_label(key: &str, value: &str) -> forge::Label {

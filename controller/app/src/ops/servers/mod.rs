@@ -17,7 +17,7 @@
 //! 2. `existing` finds what a repeated or growing request has already, and `neighbours` where the others must be.
 //!    `room` chooses the rack of a new placement group, `placement` proposes hosts, and `create` allocates them.
 //!    `labels` marks each instance with its request.
-//!    `check` takes the same steps for a client that only asks.
+//!    `check` runs all that for a client that only asks.
 //! 3. `find` resolves the id or name in a later request, for `change`, `power`, `restart` and `list`. `unchanged` checks
 //!    the fields that an update may only repeat.
 //! 4. `view` shows an instance as a server, and `errors` gives an instance's refusal the field names of a server.

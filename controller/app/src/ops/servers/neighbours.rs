@@ -119,6 +119,6 @@ impl Location {
 }
 
 /// Returns what servers share that have to be together.
-fn shared_key(same: &str) -> &str {
+pub(super) fn shared_key(same: &str) -> &str {
     if same.is_empty() || same.starts_with(NAMED_RACK) { RACK } else { same }
 }

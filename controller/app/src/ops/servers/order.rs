@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use fleet::{Instance, SiteCache, Tenant};
+use fleet::{HostRecord, Instance, SiteCache, Tenant};
 use proto::{MachineId, common, forge, tenants::CreateServersRequest};
 
 use super::{
@@ -17,7 +17,8 @@ use crate::ops::{
     detailed_error::{DetailedError, field_error, invalid_field},
     error::OpError,
     fields::check_metadata,
-    instances::allocate::Prefixes,
+    free_hosts::offer::Wish,
+    instances::{allocate::Prefixes, placement::is_built_for},
     tenant_name::TenantName,
     tenants::accounts::check_quota,
     vacancies::host_type,
@@ -90,6 +91,15 @@ impl Operations {
 }
 
 impl Order {
+    pub(super) fn wish(&self) -> Wish<'_> {
+        Wish { tenant: self.tenant.as_str(), request: &self.template }
+    }
+
+    /// Returns true if a host has the type and the DPUs that its servers need.
+    pub(super) fn fits(&self, record: &HostRecord) -> bool {
+        self.types.contains(host_type(record)) && is_built_for(record, &self.template)
+    }
+
     /// Returns the refusal of one of its instances with the field of the request.
     pub(super) fn with_own_field(&self, refusal: DetailedError) -> DetailedError {
         match self.prefixes {

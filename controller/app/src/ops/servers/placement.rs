@@ -13,143 +13,127 @@
 //! # Order of steps
 //!
 //! 1. Sort the vacant hosts of the type into groups. A vacant host has no instance, which is cheap to check.
-//! 2. Order the groups that are large enough by size, smallest first.
-//! 3. In each group, by host name, take the hosts that have the InfiniBand ports and that the rules let this tenant
-//!    have. Those of the second choice come after the others. The first group that yields enough hosts wins.
-//! 4. Only if none does, repeat step 3 with the hosts that were given back as broken at the end of each group.
+//! 2. Order the groups that are large enough: those with hosts that are meant for the tenant first, then the smallest.
+//! 3. In each group, take the hosts that the site offers to this tenant. The first group that yields enough wins.
+//! 4. Only if none does, repeat step 3 with the hosts that were given back as broken.
+//! 5. A check repeats it once more, with the hosts that will be free soon.
 
 use std::{
+    cmp::Reverse,
     collections::{BTreeMap, BTreeSet},
     sync::Arc,
 };
 
-use fleet::{HostRecord, SiteCache, hardware::HardwareSummary};
-use proto::{MachineId, forge::instance_operating_system_config::Variant};
+use fleet::{HostRecord, SiteCache};
+use proto::MachineId;
 
 use super::order::Order;
-use crate::{
-    ops::{
-        caller::Caller,
-        context::Operations,
-        detailed_error::{DetailedError, field_error},
-        error::OpError,
-        infiniband::has_ports_for,
-        instances::placement::{SkippedHosts, fits},
-        reason::Reason,
-        vacancies::host_type,
+use crate::ops::{
+    caller::Caller,
+    context::Operations,
+    detailed_error::{DetailedError, field_error},
+    error::OpError,
+    free_hosts::{
+        offer::{Offer, Verdict},
+        outlook::Outlook,
     },
-    rule_packs::Availability,
+    instances::placement::SkippedHosts,
+    reason::Reason,
+    vacancies::Horizon,
 };
 
 /// Describes the hosts that a request needs.
 pub(super) struct Demand<'a> {
     pub(super) order: &'a Order,
+    pub(super) outlook: &'a Outlook,
+    /// So many more hosts of the type have to be left, anywhere.
+    pub(super) others_elsewhere: usize,
     /// These hosts have refused an earlier try of this request.
     pub(super) excluded_hosts: BTreeSet<MachineId>,
 }
 
-/// What a search does with the hosts that were given back as broken.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Reported {
-    LeftOut,
-    Last,
+/// One pass over the groups. Each admits more hosts than the one before it.
+#[derive(Clone, Copy)]
+struct Pass {
+    takes_reported: bool,
+    horizon: Horizon,
 }
 
+const PASSES: [Pass; 3] = [
+    Pass { takes_reported: false, horizon: Horizon::Now },
+    Pass { takes_reported: true, horizon: Horizon::Now },
+    Pass { takes_reported: true, horizon: Horizon::Soon },
+];
+
 impl Operations {
-    /// Returns free hosts for a demand, from the smallest group that has enough.
+    /// Returns free hosts for a demand, from one group that has enough.
     pub(super) async fn place(
         &self,
         cache: &SiteCache,
         caller: &Caller,
         demand: &Demand<'_>,
     ) -> Result<Vec<MachineId>, DetailedError> {
-        let Order { count, host, .. } = demand.order;
-        if let Some(host) = host {
+        let order = demand.order;
+        if let Some(host) = &order.host {
             return Ok(vec![host.clone()]);
         }
+        let mut offer = self.offer(cache, order.tenant.as_str(), demand.outlook).await;
+        let preference = offer.preference(order.wish());
         let mut groups = vacant_groups(cache, demand).await?;
-        groups.retain(|group| group.len() >= *count);
-        groups.sort_by_key(Vec::len);
-        for reported in [Reported::LeftOut, Reported::Last] {
+        groups.retain(|group| group.len() >= order.count);
+        groups.sort_by_cached_key(|group| (Reverse(preference.count_meant(group, order.count)), group.len()));
+        let has_reported = |group: &[Arc<HostRecord>]| group.iter().any(|record| record.reported_issue().is_some());
+        for pass in PASSES.into_iter().filter(|pass| [Horizon::Now, demand.outlook.horizon].contains(&pass.horizon)) {
             for group in &groups {
-                let chosen = self.free_hosts(cache, demand, group, reported, *count).await;
-                if chosen.len() == *count {
+                if pass.takes_reported && pass.horizon == Horizon::Now && !has_reported(group) {
+                    continue;
+                }
+                let admitted = group.iter().filter(|record| pass.takes_reported || record.reported_issue().is_none());
+                let mut left = offer.clone();
+                let hosts = preference.sorted(admitted.cloned());
+                let chosen = take_hosts(&mut left, order, hosts, pass.horizon, order.count).await;
+                if chosen.len() == order.count && demand.has_others_elsewhere(cache, &mut left, &chosen).await {
                     return Ok(chosen);
                 }
             }
-            groups.retain(|group| group.iter().any(|record| record.reported_issue().is_some()));
         }
         // The states and the alerts of hosts are the operators'.
-        if *count > 1 || caller.role().is_for_tenants() {
+        if order.count > 1 || caller.role().is_for_tenants() {
             return Err(demand.no_capacity());
         }
-        self.explain_shortage(cache, demand).await
-    }
-
-    /// Returns the refusal for a single server, with what keeps each vacant host from tenants.
-    async fn explain_shortage<T>(&self, cache: &SiteCache, demand: &Demand<'_>) -> Result<T, DetailedError> {
         let mut skipped = SkippedHosts::default();
-        for record in vacant_groups(cache, demand).await?.iter().flatten() {
+        for record in groups.iter().flatten() {
             tokio::task::consume_budget().await;
-            if let Some(Availability::Unallocatable(blocker)) = self.availability_of(cache, record, demand.order) {
-                skipped.add(record, blocker.cause());
+            if let Verdict::Withheld(cause) = offer.ask(order.wish(), record, demand.outlook.horizon) {
+                skipped.add(record, cause);
             }
         }
         if skipped.is_empty() {
             return Err(demand.no_capacity());
         }
-        let why = skipped.describe(&demand.order.template);
-        Err(OpError::FailedPrecondition(why).because(Reason::NoCapacity).about("count"))
+        Err(OpError::FailedPrecondition(skipped.describe(&order.template)).because(Reason::NoCapacity).about("count"))
     }
+}
 
-    /// Returns what the rules say of a host now, or `None` if it is gone or lacks the InfiniBand ports.
-    pub(super) fn availability_of(
-        &self,
-        cache: &SiteCache,
-        record: &HostRecord,
-        order: &Order,
-    ) -> Option<Availability> {
-        if !has_ports_for(record, self.queries.switches(), order.template.config.as_ref()) {
-            return None;
+/// Takes up to `limit` of these hosts from an offer, and returns them.
+async fn take_hosts(
+    offer: &mut Offer<'_>,
+    order: &Order,
+    hosts: Box<dyn Iterator<Item = Arc<HostRecord>> + Send + '_>,
+    horizon: Horizon,
+    limit: usize,
+) -> Vec<MachineId> {
+    let mut chosen = Vec::new();
+    for record in hosts {
+        tokio::task::consume_budget().await;
+        if matches!(offer.take(order.wish(), &record, horizon), Verdict::Yes(_)) {
+            chosen.push(record.host.id.clone());
         }
-        let allow_unhealthy = order.template.allow_unhealthy_machine;
-        Some(self.queries.availability_for(&cache.current(&record.host.id)?, Some(&order.tenant), allow_unhealthy))
-    }
-
-    /// Returns true for a host on which a rollout is on trial, or whose disks take no usual image.
-    fn is_second_choice(&self, record: &HostRecord, order: &Order) -> bool {
-        let os = order.template.config.as_ref().and_then(|config| config.os.as_ref());
-        let has_image = matches!(os.and_then(|os| os.variant.as_ref()), Some(Variant::Image(_)));
-        self.has_unproven_config(record) || (has_image && HardwareSummary::cached(record).only_4k_sectors)
-    }
-
-    /// Returns up to `limit` hosts of a group that the tenant can get now.
-    async fn free_hosts(
-        &self,
-        cache: &SiteCache,
-        demand: &Demand<'_>,
-        group: &[Arc<HostRecord>],
-        reported: Reported,
-        limit: usize,
-    ) -> Vec<MachineId> {
-        let sound = || group.iter().filter(|record| record.reported_issue().is_none());
-        let first_choice = sound().filter(|record| !self.is_second_choice(record, demand.order));
-        let second_choice = sound().filter(|record| self.is_second_choice(record, demand.order));
-        let last = group.iter().filter(|record| reported == Reported::Last && record.reported_issue().is_some());
-        let candidates: Box<dyn Iterator<Item = &Arc<HostRecord>> + Send> =
-            Box::new(first_choice.chain(second_choice).chain(last));
-        let mut chosen = Vec::new();
-        for record in candidates {
-            tokio::task::consume_budget().await;
-            if self.availability_of(cache, record, demand.order) == Some(Availability::Free) {
-                chosen.push(record.host.id.clone());
-            }
-            if chosen.len() == limit {
-                break;
-            }
+        if chosen.len() == limit {
+            break;
         }
-        chosen
     }
+    chosen
 }
 
 /// Returns the candidates for a demand in their groups. A `same` that no host of the site has, vacant or not, is refused
@@ -178,9 +162,22 @@ async fn vacant_groups(cache: &SiteCache, demand: &Demand<'_>) -> Result<Vec<Vec
 
 impl Demand<'_> {
     fn is_candidate(&self, record: &HostRecord) -> bool {
-        fits(record, &self.order.template)
-            && self.order.types.contains(host_type(record))
-            && !self.excluded_hosts.contains(&record.host.id)
+        let may_be_free = record
+            .instance
+            .as_ref()
+            .is_none_or(|instance| self.outlook.horizon == Horizon::Soon && !self.outlook.keeps(instance));
+        may_be_free && self.order.fits(record) && !self.excluded_hosts.contains(&record.host.id)
+    }
+
+    /// Returns true if the offer has the hosts for the other places too, beside those that are `chosen`.
+    async fn has_others_elsewhere(&self, cache: &SiteCache, offer: &mut Offer<'_>, chosen: &[MachineId]) -> bool {
+        let wanted = self.others_elsewhere;
+        if wanted == 0 {
+            return true;
+        }
+        let others = cache.after("").filter(|record| self.is_candidate(record) && !chosen.contains(&record.host.id));
+        let others = Vec::from_iter(others);
+        take_hosts(offer, self.order, Box::new(others.into_iter()), self.outlook.horizon, wanted).await.len() == wanted
     }
 
     /// Returns the refusal for too few free hosts.
@@ -196,6 +193,9 @@ impl Demand<'_> {
         if let Some(last @ 1..) = interfaces.map(|interface| interface.device_instance).max() {
             why = format!("{why} with a DPU at position {last}");
         }
+        if self.others_elsewhere > 0 {
+            why = format!("{why}, beside {} for other new instances,", self.others_elsewhere);
+        }
         let key = location.key.escape_default();
         if location.value.is_some() {
             why = format!(
@@ -205,6 +205,6 @@ impl Demand<'_> {
         } else if !location.key.is_empty() {
             why = format!("{why} with one `{key}`");
         }
-        field_error(OpError::FailedPrecondition, "count", why).because(Reason::NoCapacity)
+        field_error(OpError::FailedPrecondition, "count", why.trim_end_matches(',')).because(Reason::NoCapacity)
     }
 }

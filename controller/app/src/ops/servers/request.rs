@@ -29,7 +29,9 @@ use proto::{
 };
 
 use super::{
-    labels::{BESIDE, GIVEN_NETWORK, PLACEMENT_GROUP, PROTECTED, REQUEST_NAME, SAME, digest, new_label},
+    labels::{
+        BESIDE, GIVEN_NETWORK, PLACEMENT_GROUP, PLACEMENT_GROUP_SIZE, PROTECTED, REQUEST_NAME, SAME, digest, new_label,
+    },
     system::SystemEditor,
 };
 use crate::ops::{
@@ -155,7 +157,7 @@ pub(super) fn request_digest(request: &CreateServersRequest) -> String {
 }
 
 /// Returns the type of the hosts. A request may leave it out if the site has only one.
-pub(super) fn resolve_instance_type(cache: &SiteCache, name: &str) -> Result<String, DetailedError> {
+pub(in crate::ops) fn resolve_instance_type(cache: &SiteCache, name: &str) -> Result<String, DetailedError> {
     let hosts = cache.all();
     let known: BTreeSet<&str> = hosts.iter().map(|record| host_type(record)).collect();
     let found = if name.is_empty() && known.len() == 1 { known.first() } else { known.get(name) };
@@ -216,6 +218,9 @@ fn instance_labels(request: &CreateServersRequest) -> Result<Vec<forge::Label>, 
         if !value.is_empty() {
             labels.push(new_label(key, value));
         }
+    }
+    if request.placement_group_size > 0 {
+        labels.push(new_label(PLACEMENT_GROUP_SIZE, &request.placement_group_size.to_string()));
     }
     if request.network.is_some() {
         labels.push(new_label(GIVEN_NETWORK, "given"));

@@ -2,58 +2,62 @@
 //!
 //! # Invariant
 //!
-//! A placement group settles only where there is room for its stated size. Nothing is reserved for its later servers.
+//! A placement group settles only where there is room for its stated size, beside what other groups still lack there.
+//! It holds no host for its later servers.
 //!
 //! # The failure that it prevents
 //!
 //! When all servers of a cluster are replaced, their hosts are being wiped while the first successor is placed. By the
 //! free hosts alone it would go to another rack, which may be too small for the rest, and which they could never leave.
+//! Two groups that begin at the same time would both choose the roomiest rack, and neither could be completed.
 //!
 //! # Order of steps
 //!
 //! 1. Take the rack of the group's released servers, if it has room, counting the hosts that are on their way back.
-//! 2. Otherwise take the roomiest of the racks that have enough free hosts now.
-//! 3. Otherwise take the roomiest of those that will have enough.
+//! 2. Otherwise prefer the racks whose hosts are meant for the tenant, by a label or a reservation.
+//! 3. Among those, take the roomiest that has enough free hosts now, or else the roomiest that will have enough.
 
-use std::{
-    cmp::Reverse,
-    collections::{BTreeMap, BTreeSet},
-    sync::Arc,
-};
+use std::{cmp::Reverse, collections::BTreeMap, sync::Arc};
 
 use fleet::{HostRecord, InstanceId, SiteCache};
-use proto::{MachineId, tenants::CreateServersRequest};
+use proto::tenants::CreateServersRequest;
 use types::Timestamp;
 
 use super::{
-    labels::{PLACEMENT_GROUP, label},
+    labels::{PLACEMENT_GROUP, SAME, label, placement_group_size},
+    neighbours::shared_key,
     order::Order,
 };
-use crate::{
-    ops::{
-        context::Operations,
-        detailed_error::{DetailedError, field_error, invalid_field},
-        error::OpError,
-        instances::{
-            held_release::{is_release_held, is_stuck},
-            lookup::tenant_in,
-            placement::is_built_for,
-        },
-        reason::Reason,
-        tenants::capacity::hosts_of,
-        vacancies::host_type,
+use crate::ops::{
+    context::Operations,
+    detailed_error::{DetailedError, field_error, invalid_field},
+    error::OpError,
+    free_hosts::{
+        offer::{Offer, Verdict, Wish},
+        outlook::Outlook,
     },
-    rule_packs::{Availability, Blocker, is_reserved_against},
-    status::{
-        dpu_health::{has_faulty_dpu, silent_dpus},
-        power::is_stopped,
-    },
+    instances::lookup::tenant_in,
+    reason::Reason,
+    tenants::capacity::hosts_of,
+    vacancies::{Horizon, host_type},
 };
 
-/// The hosts of instances that their tenant is about to release.
-pub(super) type Leaving = BTreeSet<MachineId>;
+/// A rack, or the hosts with one value of a label.
+#[derive(Default)]
+struct Place {
+    /// These could serve the order, and no tenant keeps them.
+    hosts: Vec<Arc<HostRecord>>,
+    /// The placement groups of the order's type that are here, by tenant and name.
+    groups: BTreeMap<(String, String), Group>,
+}
 
-/// The hosts of one rack that an order could get.
+#[derive(Default)]
+struct Group {
+    members: u32,
+    size: Option<u32>,
+}
+
+/// The hosts of one place that an order could get.
 #[derive(Clone, Copy, Default)]
 struct Room {
     free: usize,
@@ -81,7 +85,7 @@ impl Operations {
         cache: &SiteCache,
         order: &mut Order,
         request: &CreateServersRequest,
-        leaving: &Leaving,
+        outlook: &Outlook,
     ) -> Result<(), DetailedError> {
         let size = request.placement_group_size as usize;
         if request.placement_group.is_empty() && size > 0 {
@@ -91,52 +95,48 @@ impl Operations {
             return Ok(());
         }
         let wanted = size.max(order.count);
-        let racks = possible_hosts(cache, order, leaving).await?;
+        let outlook = outlook.soon();
+        let offer = self.offer(cache, order.tenant.as_str(), &outlook).await;
+        let places = possible_places(cache, order, &outlook).await?;
         if let Some(former) = self.former_host(cache, order, request).await?
-            && let Some((rack, hosts)) = racks.iter().find(|(rack, _)| order.location.value_of(&former) == Some(rack))
-            && self.room(cache, order, hosts, leaving, wanted).await.total() >= wanted
+            && let Some((name, place)) = order.location.value_of(&former).and_then(|name| places.get_key_value(name))
+            && room(cache, &offer, order, place).await.total() >= wanted
         {
-            order.location.value = Some(rack.clone());
+            order.location.value = Some(name.clone());
             return Ok(());
         }
 
-        let mut best: Option<(&String, Room)> = None;
-        for (rack, hosts) in &racks {
-            // Asking the rules is costly, so this stops at the first rack that is too small to win.
-            let cannot_win = best.is_some_and(|(_, room)| room.rank(wanted) >= (true, true, hosts.len()));
-            if hosts.len() < wanted || cannot_win {
+        let preference = offer.preference(order.wish());
+        let mut large = Vec::new();
+        for (name, place) in places.iter().filter(|(_, place)| place.hosts.len() >= wanted) {
+            large.push((preference.count_meant(&place.hosts, wanted), name, place));
+        }
+        large.sort_by_key(|(meant, _, place)| Reverse((*meant, place.hosts.len())));
+        let mut best = None;
+        for (meant, name, place) in &large {
+            // Asking the rules is costly, so this stops at the first place that is too small to win.
+            if best.is_some_and(|(rank, _)| rank >= (*meant, (true, true, place.hosts.len()))) {
                 break;
             }
-            let room = self.room(cache, order, hosts, leaving, hosts.len()).await;
-            if room.total() >= wanted && best.is_none_or(|(_, best)| room.rank(wanted) > best.rank(wanted)) {
-                best = Some((rack, room));
+            let room = room(cache, &offer, order, place).await;
+            let rank = (*meant, room.rank(wanted));
+            if room.total() >= wanted && best.is_none_or(|(best, _)| rank > best) {
+                best = Some((rank, *name));
             }
         }
-        order.location.value = best.map(|(rack, _)| rack.clone());
-        if best.is_none() && size > order.count {
-            let why =
-                format!("no `{}` has room for {size} instances of this type", order.location.key.escape_default());
+        order.location.value = best.map(|(_, name)| name.clone());
+        let is_awaited = large.iter().any(|(_, _, place)| place.lacks(cache).next().is_some());
+        if best.is_none() && (size > order.count || is_awaited) {
+            let key = order.location.key.escape_default();
+            let beside = if is_awaited { ", beside what other placement groups still lack" } else { "" };
+            let why = format!(
+                "no `{key}` has room for {wanted} instances of this type{beside}: wait for hosts, or state a smaller size"
+            );
             return Err(
                 field_error(OpError::FailedPrecondition, "placement_group_size", why).because(Reason::NoCapacity)
             );
         }
         Ok(())
-    }
-
-    /// Returns true if one place that an order admits has `wanted` hosts for it, now or soon.
-    pub(super) async fn has_room(
-        &self,
-        cache: &SiteCache,
-        order: &Order,
-        leaving: &Leaving,
-        wanted: usize,
-    ) -> Result<bool, DetailedError> {
-        for (_, hosts) in possible_hosts(cache, order, leaving).await? {
-            if hosts.len() >= wanted && self.room(cache, order, &hosts, leaving, wanted).await.total() >= wanted {
-                return Ok(true);
-            }
-        }
-        Ok(false)
     }
 
     /// Returns the host of a released server of the request's placement group, or else of the one that it replaces.
@@ -161,85 +161,73 @@ impl Operations {
         let last = self.store.read().await?.released_instances(&[id], Timestamp::default()).await?.pop();
         Ok(last.filter(|last| order.tenant.is(tenant_in(&last.config))).and_then(|last| cache.host(&last.host)))
     }
+}
 
-    /// Counts the hosts of one rack, until `limit` are found.
-    async fn room(
-        &self,
-        cache: &SiteCache,
-        order: &Order,
-        hosts: &[Arc<HostRecord>],
-        leaving: &Leaving,
-        limit: usize,
-    ) -> Room {
-        let mut room = Room::default();
-        for stored in hosts {
-            tokio::task::consume_budget().await;
-            let Some(record) = cache.current(&stored.host.id) else { continue };
-            let is_reported = record.reported_issue().is_some();
-            match self.availability_of(cache, &record, order) {
-                Some(Availability::Free) if is_reported => room.reported += 1,
-                Some(Availability::Free) => room.free += 1,
-                Some(unavailable) if !is_reported && self.is_coming(&record, &unavailable, order, leaving) => {
-                    room.coming += 1
-                }
-                _ => {}
-            }
-            if room.total() == limit {
-                break;
-            }
-        }
-        room
-    }
-
-    /// Returns true if nothing is known that would keep a host from becoming free by itself.
-    fn is_coming(&self, record: &HostRecord, unavailable: &Availability, order: &Order, leaving: &Leaving) -> bool {
-        let now = Timestamp::now();
-        let rules = self.queries.rules_of(record);
-        if is_reserved_against(record, &order.tenant) || record.is_quarantined() {
-            return false;
-        }
-        match (&record.instance, unavailable) {
-            (Some(instance), _) if instance.deletion_requested_at.is_some() => {
-                !is_release_held(record, &self.queries, now)
-            }
-            (Some(_), _) => {
-                let is_lost = silent_dpus(record, &rules, now) > 0 && !is_stopped(record, &rules);
-                leaving.contains(&record.host.id) && !has_faulty_dpu(record, &rules) && !is_lost
-            }
-            (None, Availability::Busy(_)) => {
-                !is_stuck(record, &self.queries, now) && !rules.is_ending(&record.life.state)
-            }
-            (None, Availability::Unallocatable(Blocker::Alert(alert, _))) => rules.purposes().is_settling(&alert.id),
-            (None, _) => false,
-        }
+impl Place {
+    /// Returns the tenant of each group that lacks servers, with their number. No group counts on more than its quota.
+    fn lacks<'a>(&'a self, cache: &'a SiteCache) -> impl Iterator<Item = (&'a str, u32)> + Send + 'a {
+        self.groups.iter().filter_map(move |((tenant, _), group)| {
+            let instance_type = host_type(self.hosts.first()?);
+            let quota = cache.tenants.get(tenant).pop().and_then(|tenant| tenant.limit(instance_type));
+            let lack = group.size?.min(quota.unwrap_or(u32::MAX)).saturating_sub(group.members);
+            if lack > 0 { Some((tenant.as_str(), lack)) } else { None }
+        })
     }
 }
 
-/// Returns the hosts that could serve an order and that no tenant keeps, by rack or label, the largest group first.
-async fn possible_hosts(
+/// Counts the hosts of a place that are left for an order once the groups there are complete.
+async fn room(cache: &SiteCache, offer: &Offer<'_>, order: &Order, place: &Place) -> Room {
+    let mut offer = offer.clone();
+    let mut hosts = place.hosts.clone();
+    let any_config = Default::default();
+    for (tenant, mut lack) in place.lacks(cache) {
+        let wish = Wish { tenant, request: &any_config };
+        hosts = offer.preference(wish).sorted(hosts.into_iter()).collect();
+        hosts.retain(|record| {
+            let is_taken = lack > 0 && matches!(offer.take(wish, record, Horizon::Soon), Verdict::Yes(_));
+            lack -= u32::from(is_taken);
+            !is_taken
+        });
+    }
+    let mut room = Room::default();
+    for record in &hosts {
+        tokio::task::consume_budget().await;
+        match offer.take(order.wish(), record, Horizon::Soon) {
+            Verdict::Yes(Horizon::Soon) => room.coming += 1,
+            Verdict::Yes(Horizon::Now) if record.reported_issue().is_some() => room.reported += 1,
+            Verdict::Yes(Horizon::Now) => room.free += 1,
+            Verdict::Withheld(_) | Verdict::No => {}
+        }
+    }
+    room
+}
+
+/// Returns the racks, or the values of a label, that an order admits.
+async fn possible_places(
     cache: &SiteCache,
     order: &Order,
-    leaving: &Leaving,
-) -> Result<Vec<(String, Vec<Arc<HostRecord>>)>, DetailedError> {
-    let mut racks = BTreeMap::<String, Vec<Arc<HostRecord>>>::new();
-    let mut is_known = order.location.key.is_empty();
+    outlook: &Outlook,
+) -> Result<BTreeMap<String, Place>, DetailedError> {
+    let mut places = BTreeMap::<String, Place>::new();
     for record in cache.after("") {
         tokio::task::consume_budget().await;
-        let Some(rack) = order.location.value_of(&record) else { continue };
-        if !order.location.admits(&record) {
+        let Some(name) = order.location.value_of(&record) else { continue };
+        let place = places.entry(name.to_owned()).or_default();
+        if !order.fits(&record) {
             continue;
         }
-        is_known = true;
-        let is_kept = record.instance.as_ref().is_some_and(|instance| instance.deletion_requested_at.is_none());
-        let fits = order.types.contains(host_type(&record)) && is_built_for(&record, &order.template);
-        if fits && (!is_kept || leaving.contains(&record.host.id)) {
-            racks.entry(rack.to_owned()).or_default().push(record);
+        let Some(instance) = record.instance.as_ref().filter(|instance| outlook.keeps(instance)) else {
+            place.hosts.push(record);
+            continue;
+        };
+        if let Some(name) = label(instance, PLACEMENT_GROUP)
+            && shared_key(label(instance, SAME).unwrap_or_default()) == order.location.key
+        {
+            let group = place.groups.entry((instance.tenant.clone(), name.to_owned())).or_default();
+            group.members += 1;
+            // A group shrinks as soon as one of its servers says so.
+            group.size = group.size.into_iter().chain(placement_group_size(instance)).min();
         }
     }
-    if !is_known {
-        return Err(order.location.unknown());
-    }
-    let mut racks = Vec::from_iter(racks);
-    racks.sort_by_key(|(_, hosts)| Reverse(hosts.len()));
-    Ok(racks)
+    if places.is_empty() { Err(order.location.unknown()) } else { Ok(places) }
 }

@@ -10,6 +10,7 @@ use proto::{
 };
 
 use super::labels::{IMAGE_NAME, KEY_NAME_PREFIX, REQUEST_DIGEST, digest, set_label};
+pub(super) use crate::ops::instances::installed_system::{public_keys, user_data_of};
 use crate::{
     input::{ssh_key, user_data},
     ops::{
@@ -180,31 +181,6 @@ pub(super) fn install_options_of(instance: &Instance, image_name: &str) -> Optio
 /// Returns a public key as it is stored. Any other text stays as it is, and is checked with the whole config.
 pub(super) fn usual_form(key: &str) -> String {
     ssh_key::check_key(key).unwrap_or_else(|_| key.to_owned())
-}
-
-pub(super) fn public_keys(os: Option<&forge::InstanceOperatingSystemConfig>) -> &[String] {
-    os.and_then(|os| os.ssh_keys.as_ref()).map(|keys| keys.items.as_slice()).unwrap_or_default()
-}
-
-/// Returns each of an instance's keys by its name, or as itself if it was not given by a name.
-pub(super) fn key_names(instance: &Instance) -> Vec<String> {
-    let mut shown = public_keys(instance.config.os.as_ref()).to_vec();
-    let mut digests: Vec<String> = shown.iter().map(|key| digest(key)).collect();
-    for label in &instance.metadata.labels {
-        let Some(name) = label.key.strip_prefix(KEY_NAME_PREFIX) else { continue };
-        if let Some((key, digest)) =
-            shown.iter_mut().zip(&mut digests).find(|(_, digest)| digest.as_str() == label.value())
-        {
-            name.clone_into(key);
-            // A second name for the same key belongs to its next occurrence.
-            digest.clear();
-        }
-    }
-    shown
-}
-
-pub(super) fn user_data_of(instance: &Instance) -> &str {
-    instance.config.os.as_ref().map_or("", |os| os.user_data())
 }
 
 pub(super) fn script_of(instance: &Instance) -> &str {

@@ -15,19 +15,20 @@
 //! 2. Read the status, which is a second look at the cache, and check that it is the same instance's.
 //! 3. Take the state from that status, and replace ids and stored names with the names that the caller knows.
 
-use data_encoding::HEXLOWER;
 use fleet::{Instance, SiteCache};
-use proto::{MachineId, tenants::Server};
-use sha2::{Digest as _, Sha256};
-
-use super::{
-    labels::{IMAGE_NAME, PLACEMENT_GROUP, SAME, is_reserved, label},
-    system::{key_names, user_data_of},
+use proto::{
+    MachineId,
+    tenants::{InstalledSystem, Server},
 };
+
+use super::labels::{PLACEMENT_GROUP, SAME, is_reserved, label, placement_group_size};
 use crate::ops::{
-    caller::{Caller, Role},
+    caller::Caller,
     context::Operations,
-    instances::reserved_labels::is_protected,
+    instances::{
+        installed_system::{other_installed_system, stored_system},
+        reserved_labels::is_protected,
+    },
     tenants::capacity::type_of,
 };
 
@@ -46,6 +47,8 @@ impl Operations {
         let status = instance_view.status?;
         let actual = status.actual?;
         let labels = instance.metadata.labels.iter().filter(|label| !is_reserved(&label.key));
+        let stored = shown_system(caller, stored_system(instance));
+        let (vpc, vpc_security_group) = first_vpc(cache, instance).unwrap_or_default();
         Some(Server {
             id: instance.id.to_string(),
             name: instance.metadata.name.clone(),
@@ -57,10 +60,11 @@ impl Operations {
             rack: record.host.rack.clone().unwrap_or_default(),
             addresses: actual.addresses,
             public_addresses: actual.public_addresses,
-            vpc: caller.shown(&vpc_name(cache, instance).unwrap_or_default()).to_owned(),
+            vpc: caller.shown(&vpc).to_owned(),
+            vpc_security_group: caller.shown(&vpc_security_group).to_owned(),
             security_group: caller.shown(instance.own_group().unwrap_or_default()).to_owned(),
             partition: partition_name(cache, instance).unwrap_or_default(),
-            image: label(instance, IMAGE_NAME).unwrap_or_default().to_owned(),
+            image: stored.image,
             labels: labels.map(|label| (label.key.clone(), label.value.clone().unwrap_or_default())).collect(),
             pending_updates: status.pending_updates,
             version: instance.config_version.to_string(),
@@ -68,26 +72,28 @@ impl Operations {
             protected: is_protected(&instance.metadata),
             placement_group: label(instance, PLACEMENT_GROUP).unwrap_or_default().to_owned(),
             same: label(instance, SAME).unwrap_or_default().to_owned(),
-            ssh_keys: key_names(instance),
-            user_data_sha256: user_data_sha256(caller, instance),
+            ssh_keys: stored.ssh_keys,
+            user_data_sha256: stored.user_data_sha256,
+            installed: other_installed_system(&record).map(|installed| shown_system(caller, installed)),
+            placement_group_size: placement_group_size(instance).unwrap_or_default(),
             conditions: actual.conditions,
         })
     }
 }
 
 /// A viewer may not read user data, and could test guesses of its secrets against the digest.
-fn user_data_sha256(caller: &Caller, instance: &Instance) -> String {
-    let user_data = user_data_of(instance);
-    if user_data.is_empty() || *caller.role() == Role::Viewer {
-        return String::new();
+fn shown_system(caller: &Caller, mut system: InstalledSystem) -> InstalledSystem {
+    if caller.only_reads() {
+        system.user_data_sha256.clear();
     }
-    HEXLOWER.encode(&Sha256::digest(user_data))
+    system
 }
 
-/// Returns the stored name of the VPC that the instance's first interface is in.
-fn vpc_name(cache: &SiteCache, instance: &Instance) -> Option<String> {
-    let interface = instance.interfaces.first()?;
-    Some(cache.networks().vpc(interface.vpc)?.name.clone())
+/// Returns the stored names of the VPC that the instance's first interface is in, and of that VPC's security group.
+fn first_vpc(cache: &SiteCache, instance: &Instance) -> Option<(String, String)> {
+    let networks = cache.networks();
+    let vpc = networks.vpc(instance.interfaces.first()?.vpc)?;
+    Some((vpc.name.clone(), vpc.security_group.clone().unwrap_or_default()))
 }
 
 /// Returns the name of the partition that the instance's first InfiniBand interface is in.

@@ -90,7 +90,7 @@ impl Operations {
         Ok(view(&site, &tenant))
     }
 
-    /// Deletes a tenant that has nothing but images, keys and expired tokens.
+    /// Deletes a tenant that has nothing but images, keys, expired tokens and ended reservations.
     pub async fn delete_tenant_detailed(&self, caller: &Caller, name: &str) -> Result<(), DetailedError> {
         caller.require(Permission::Operate)?;
         self.store.check_pause()?;
@@ -106,6 +106,10 @@ impl Operations {
         }
         for expired in site.api_tokens.all().iter().filter(|token| token.tenant.as_deref() == Some(name)) {
             tx.delete_api_token(expired).await?;
+        }
+        for ended in site.reservations.all().iter().filter(|reservation| reservation.tenant == name) {
+            self.close_reserved_usage(&mut tx, ended, Timestamp::now()).await?;
+            tx.remove_reservation(&ended.name).await?;
         }
         tx.remove_tenant(name).await?;
         tx.describe(format!("deleted tenant {name}"));
@@ -372,6 +376,8 @@ fn belongings(site: &SiteCache, name: &str) -> Vec<String> {
     let tokens =
         tokens.iter().filter(|one| one.tenant.as_deref() == Some(name)).map(|one| format!("token `{}`", one.name));
     let addresses = site.public_addresses.get(name).into_iter().map(|one| format!("public address `{}`", one.name));
+    let mut reservations = site.reservations.all();
+    reservations.retain(|one| one.tenant == name && !one.has_ended(Timestamp::now()));
     let kinds = [
         some_of(instances),
         some_of(addresses),
@@ -380,6 +386,7 @@ fn belongings(site: &SiteCache, name: &str) -> Vec<String> {
         some_of(partitions),
         some_of(services),
         some_of(tokens),
+        some_of(reservations.iter().map(|one| format!("reservation `{}`", one.name))),
     ];
     kinds.into_iter().flatten().collect()
 }
@@ -417,6 +424,7 @@ fn view(site: &SiteCache, tenant: &Tenant) -> tenants::Tenant {
         version: tenant.version.to_string(),
         created_at: tenant.created_at.to_string(),
         hosts: rented.hosts.into_iter().collect(),
+        releasing: rented.releasing.into_iter().collect(),
         gpus: u32::try_from(rented.gpus).unwrap_or(u32::MAX),
     }
 }

@@ -73,12 +73,21 @@ impl Operations {
         secret: &TokenSecret,
     ) -> Result<ApiToken, DetailedError> {
         check_token_name(&request.name)?;
-        let role: TokenRole = request.role.parse().map_err(|error: String| invalid_field("role", error))?;
-        caller.leave_to_operators("role", role != TokenRole::Tenant, "another role than `tenant`")?;
+        let is_for_tenant = caller.tenant().is_some() || !request.tenant.is_empty();
+        let role: TokenRole = match request.role.as_str() {
+            "" if is_for_tenant => TokenRole::Tenant,
+            "" => return Err(invalid_field("role", "is missing")),
+            name => name.parse().map_err(|error: String| invalid_field("role", error))?,
+        };
+        let can_be_bound = matches!(role, TokenRole::Tenant | TokenRole::Viewer);
+        caller.leave_to_operators("role", !can_be_bound, "another role than `tenant` or `viewer`")?;
         check_actions(role, &request.actions)?;
         let tenant = caller.tenant_for("tenant", &request.tenant)?.map(|tenant| tenant.to_string());
-        if tenant.is_some() && role != TokenRole::Tenant {
-            return Err(invalid_field("tenant", "is only for the role `tenant`"));
+        if tenant.is_some() && !can_be_bound {
+            return Err(invalid_field("tenant", "is only for the roles `tenant` and `viewer`"));
+        }
+        if request.renewable && role == TokenRole::Viewer {
+            return Err(invalid_field("renewable", "is not for a token that only reads"));
         }
         if request.renewable && tenant.is_none() {
             return Err(invalid_field("renewable", "is only for a token that is bound to a tenant"));

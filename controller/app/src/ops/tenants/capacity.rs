@@ -1,34 +1,19 @@
 //! How many hosts of each type are free, and how many a tenant has.
 
-use std::{
-    sync::Arc,
-    time::{Duration, Instant},
-};
+use std::sync::Arc;
 
 use fleet::{HostRecord, Instance, SiteCache, Tenant, Used};
 use proto::tenants::{InstanceType, InstanceTypes, TenantRef};
-use types::Timestamp;
 
-use crate::{
-    ops::{
-        caller::{Caller, Permission},
-        context::Operations,
-        detailed_error::DetailedError,
-        error::OpError,
-        paging::Page,
-        reason::Reason,
-        tenant_name::{TenantFilter, TenantName},
-        vacancies::{Vacancies, Vacancy, is_vacant},
-    },
-    rule_packs::Availability,
+use crate::ops::{
+    caller::{Caller, Permission},
+    context::Operations,
+    detailed_error::DetailedError,
+    error::OpError,
+    paging::Page,
+    reason::Reason,
+    tenant_name::{TenantFilter, TenantName},
 };
-
-/// A count is used again for this many times as long as it took, so that callers cannot keep a core busy.
-const REUSE: u32 = 20;
-/// A count that takes less is not worth keeping.
-const CHEAP: Duration = Duration::from_millis(50);
-/// The count of a smaller site takes long only on a busy machine, so it is never kept.
-const MANY_HOSTS: usize = 100;
 
 impl Operations {
     /// The types of the site's hosts by name, with what is left of a tenant's quota if one is meant.
@@ -45,12 +30,7 @@ impl Operations {
             let why = format!("there is no tenant `{}`", own.escape_default());
             return Err(OpError::NotFound(why).because(Reason::UnknownTenant).into());
         }
-        let mut counted = self.vacancies(&site).await;
-        for record in std::mem::take(&mut counted.restricted).iter().filter_map(|host| site.host(host)) {
-            tokio::task::consume_budget().await;
-            counted.add(&record, self.is_free(&site, &record, name.as_ref()));
-        }
-        let mut types = counted.into_types();
+        let mut types = self.types_on_offer(&site, name.as_ref()).await;
         if let Some(name) = name
             && let Some(tenant) = site.tenants.get(name.as_str()).pop()
         {
@@ -77,33 +57,8 @@ impl Operations {
     /// Returns the types of the site's hosts from a new count, also on a site that is large enough to keep its last one.
     pub async fn recount_instance_types(&self, caller: &Caller) -> Result<Vec<InstanceType>, DetailedError> {
         caller.require(Permission::Read)?;
-        *self.capacity.lock().await = None;
+        self.forget_count().await;
         self.instance_types_detailed(caller, "").await
-    }
-
-    /// The hosts that any tenant can get, and those about which each has to ask.
-    async fn vacancies(&self, site: &SiteCache) -> Vacancies {
-        let mut last = self.capacity.lock().await;
-        if let Some((_, counted)) = last.as_ref().filter(|(until, _)| Instant::now() < *until) {
-            return counted.clone();
-        }
-        let (began, mut counted) = (Instant::now(), Vacancies::default());
-        let mut hosts = 0;
-        for record in site.after("") {
-            hosts += 1;
-            tokio::task::consume_budget().await;
-            let vacancy = self.vacancy(site, &record);
-            if vacancy == Vacancy::Restricted {
-                counted.restricted.push(record.host.id.clone());
-            }
-            counted.add(&record, vacancy == Vacancy::Free);
-        }
-        let took = began.elapsed();
-        *last = None;
-        if hosts >= MANY_HOSTS && took > CHEAP {
-            *last = Some((Instant::now() + took * REUSE, counted.clone()));
-        }
-        counted
     }
 
     /// Returns how many hosts of a type count against a tenant's quota.
@@ -111,24 +66,6 @@ impl Operations {
         let hosts = hosts_of(site, tenant);
         let instances = hosts.iter().filter_map(|record| record.instance.as_ref());
         count_for_quota(instances, instance_type, self.settings.max_unfinished_releases())
-    }
-
-    /// Whether a tenant can get a host as a server now.
-    pub(in crate::ops) fn is_free(&self, site: &SiteCache, stored: &HostRecord, tenant: Option<&TenantName>) -> bool {
-        let is_free = |record| self.queries.availability_for(&record, tenant, false) == Availability::Free;
-        is_vacant(stored) && site.current(&stored.host.id).is_some_and(is_free)
-    }
-
-    fn vacancy(&self, site: &SiteCache, stored: &Arc<HostRecord>) -> Vacancy {
-        if stored.instance.is_some() {
-            return Vacancy::Unavailable;
-        }
-        match self.quiet_hosts().get(site, stored, Timestamp::now()) {
-            Some(quiet) => quiet.vacancy,
-            None => {
-                site.current(&stored.host.id).map_or(Vacancy::Unavailable, |record| Vacancy::of(&record, &self.queries))
-            }
-        }
     }
 }
 

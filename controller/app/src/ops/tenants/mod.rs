@@ -4,4 +4,4 @@ pub(super) mod accounts;
 mod api_tokens;
 pub(super) mod capacity;
 mod token_lineage;
-mod usage;
+pub(super) mod usage;

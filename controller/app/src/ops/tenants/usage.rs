@@ -1,7 +1,8 @@
 //! Lists for how long tenants have had hosts.
 
-use fleet::{ClockReading, HostRecord, InstanceId, Usage, hardware::HardwareSummary};
+use fleet::{ClockReading, HostRecord, InstanceId, Reservation, Usage, hardware::HardwareSummary};
 use proto::tenants::{ListUsageRequest, UsageRecord, UsageRecords};
+use store::{StoreError, Tx};
 use types::Timestamp;
 
 use super::{accounts::check_tenant_exists, capacity::rented_hosts};
@@ -27,7 +28,7 @@ impl Operations {
         let filter = caller.tenant_for("tenant", &request.tenant)?.map_or(TenantFilter::All, TenantFilter::Only);
         short_text("tenant", filter.as_query())?;
         let (from, to, now) =
-            (time("from", &request.from)?.unwrap_or_default(), time("to", &request.to)?, Timestamp::now());
+            (parse_time("from", &request.from)?.unwrap_or_default(), parse_time("to", &request.to)?, Timestamp::now());
         if to.is_some_and(|to| to <= from) {
             return Err(invalid_field("to", "is not after `from`"));
         }
@@ -50,9 +51,12 @@ impl Operations {
         // Memory first: an instance that ends meanwhile is then found twice, instead of not at all.
         let hosts = rented_hosts(&site, caller, &filter);
         let mut present = Vec::from_iter(hosts.iter().filter_map(|host| Some((host, usage_without_gpus(host)?))));
-        present.retain(|(_, one)| {
+        let is_listed = |one: &Usage| {
             Some((one.created_at, one.id)) > after && one.created_at < to && one.released_at.unwrap_or(to) > from
-        });
+        };
+        present.retain(|(_, one)| is_listed(one));
+        let mut reservations = site.reservations.all();
+        reservations.retain(|reservation| caller.lists(&filter, &reservation.tenant));
         present.sort_unstable_by_key(|(_, one)| (one.created_at, one.id));
         present.truncate(page.rows() as usize);
         let mut all =
@@ -61,6 +65,8 @@ impl Operations {
             usage.gpus = HardwareSummary::gpus_of(host).unwrap_or_default();
             all.push(usage);
         }
+        let reserved = reservations.iter().map(|one| reserved_usage(one, &clock, Timestamp::now()));
+        all.extend(reserved.filter(is_listed));
         // A deleted tenant keeps its usage.
         if all.is_empty()
             && let TenantFilter::Only(tenant) = &filter
@@ -72,6 +78,21 @@ impl Operations {
         let next_page_token = page.end(&mut all, |last| (last.created_at, last.id));
         Ok(UsageRecords { records: all.into_iter().map(|one| view(one, from, to, &clock)).collect(), next_page_token })
     }
+
+    /// Stores the open usage record of a reservation for good.
+    pub(in crate::ops) async fn close_reserved_usage(
+        &self,
+        tx: &mut Tx,
+        reservation: &Reservation,
+        now: Timestamp,
+    ) -> Result<(), StoreError> {
+        let clock = self.store.read_usage_clock().unwrap_or_default();
+        tx.record_usage(reserved_usage(reservation, &clock, now), clock.skew().to_usage(now)).await
+    }
+}
+
+fn reserved_usage(reservation: &Reservation, clock: &ClockReading, now: Timestamp) -> Usage {
+    reservation.usage(reservation.ends_at.filter(|end| *end <= now).map(|end| clock.usage_at(end)))
 }
 
 /// Counting GPUs takes longer, so that is left to the instances of one page.
@@ -80,7 +101,8 @@ fn usage_without_gpus(host: &HostRecord) -> Option<Usage> {
     Some(Usage::by_usage_clock(host.instance.as_ref()?, 0, findings))
 }
 
-fn time(field: &str, text: &str) -> Result<Option<Timestamp>, DetailedError> {
+/// Reads a date in UTC, or a time in RFC 3339. An empty text is no time.
+pub(in crate::ops) fn parse_time(field: &str, text: &str) -> Result<Option<Timestamp>, DetailedError> {
     let full = match text.trim() {
         "" => return Ok(None),
         date if date.len() == "2026-11-01".len() => format!("{date}T00:00:00Z"),
@@ -93,9 +115,15 @@ fn time(field: &str, text: &str) -> Result<Option<Timestamp>, DetailedError> {
 }
 
 fn view(usage: Usage, from: Timestamp, to: Timestamp, clock: &ClockReading) -> UsageRecord {
+    let seconds = usage.between(from, to).as_secs();
+    // A bill that adds up `seconds` must not count a reservation as an instance.
+    let is_instance = usage.reserved_hosts == 0;
     UsageRecord {
-        seconds: usage.between(from, to).as_secs(),
-        instance_id: usage.id.to_string(),
+        seconds: if is_instance { seconds } else { 0 },
+        instance_id: if is_instance { usage.id.to_string() } else { String::new() },
+        reserved_hosts: usage.reserved_hosts,
+        reserved_seconds: seconds * u64::from(usage.reserved_hosts),
+        first_ready_at: usage.first_ready_at.map(|at| at.to_string()).unwrap_or_default(),
         name: usage.name,
         tenant: usage.tenant,
         r#type: usage.instance_type,

@@ -1,9 +1,9 @@
 //! The calls on the InfiniBand fabric.
 
-use proto::site;
+use proto::{site, tenants};
 use tonic::Request;
 
-use super::convert::{SiteResult, respond};
+use super::convert::{SiteResult, reasoned, respond};
 use crate::api::{call::Callers as _, site::service::SiteService};
 
 pub(super) async fn get_fabric(
@@ -20,4 +20,12 @@ pub(super) async fn delete_subnet_manager(
 ) -> SiteResult<()> {
     let (caller, request) = service.split(request);
     respond(service.ops.delete_subnet_manager(&caller, &request.guid).await)
+}
+
+pub(super) async fn list_partitions(
+    service: &SiteService,
+    request: Request<tenants::TenantRef>,
+) -> SiteResult<tenants::Partitions> {
+    let (caller, request) = service.split(request);
+    reasoned(service.ops.partitions(&caller, request).await)
 }

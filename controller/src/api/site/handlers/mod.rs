@@ -18,6 +18,7 @@ mod instances;
 mod interlocks;
 mod networks;
 mod public_addresses;
+mod reservations;
 mod retention;
 mod rollout;
 mod rule_packs;
@@ -31,8 +32,8 @@ use proto::site::site_server::Site;
 
 use self::{
     access::*, bmcs::*, consoles::*, dpus::*, drivers::*, evidence::*, firmware::*, health::*, hosts::*, infiniband::*,
-    instances::*, interlocks::*, networks::*, public_addresses::*, retention::*, rollout::*, rule_packs::*,
-    security_groups::*, sensors::*, servers::*, tenants::*, work::*,
+    instances::*, interlocks::*, networks::*, public_addresses::*, reservations::*, retention::*, rollout::*,
+    rule_packs::*, security_groups::*, sensors::*, servers::*, tenants::*, work::*,
 };
 use super::service::SiteService;
 use crate::api::forward::forward_to_handler;

@@ -13,6 +13,8 @@ pub(super) struct OperatingSystem {
     source: Option<InstallSource>,
     image_url: Option<String>,
     installation: Option<InstallStage>,
+    /// These parts of the system are only stored for the next installation.
+    not_installed: Vec<String>,
 }
 
 impl OperatingSystem {
@@ -26,6 +28,7 @@ impl OperatingSystem {
             source: InstallSource::of(&instance.config),
             image_url: instance.image().map(|image| clipped(&ImageUrl::outline(&image.url), 400)),
             installation,
+            not_installed: app::ops::parts_not_installed(record),
         }
     }
 
@@ -39,6 +42,10 @@ impl OperatingSystem {
                     (None, Some(_)) => { "the tenant's iPXE script" }
                     (None, None) => { "none given" }
                 }
+            }
+            @if !self.not_installed.is_empty() {
+                dt { "Not installed" }
+                dd { "stored for the next installation: " (self.not_installed.join(", ").replace('_', " ")) }
             }
             @if let Some(stage) = &self.installation { dt { "Installation" } dd { (progress(stage)) } }
         }

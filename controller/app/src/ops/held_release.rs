@@ -10,7 +10,10 @@ use crate::{
     facts,
     power::Owner,
     rule_packs::RuleQueries,
-    status::dpu_health::{silence_limit, silent_dpus},
+    status::{
+        dpu_health::{has_faulty_dpu, silence_limit, silent_dpus},
+        power::is_stopped,
+    },
 };
 
 /// The restarts of a release bring alerts too, but those end within this time.
@@ -25,6 +28,16 @@ pub(in crate::ops) fn is_release_held(record: &HostRecord, queries: &RuleQueries
     is_stuck(record, queries, now)
         || stays_silent
         || queries.waits_for_dpu_alerts(record, |alert| is_fault(alert, record, &rules, now))
+}
+
+/// Returns true if nothing is known that would hold up the release of the host's instance, whether it has begun or not.
+pub(in crate::ops) fn will_release_end(record: &HostRecord, queries: &RuleQueries, now: Timestamp) -> bool {
+    if released_at(record).is_some() {
+        return !is_release_held(record, queries, now);
+    }
+    let rules = queries.rules_of(record);
+    let is_lost = silent_dpus(record, &rules, now) > 0 && !is_stopped(record, &rules);
+    !is_lost && !has_faulty_dpu(record, &rules) && !Owner::Operator.wants_off(record) && record.fenced_dpu().is_none()
 }
 
 /// Returns true if a host will not leave its state by itself.
