@@ -138,3 +138,64 @@ async fn a_recovery_names_what_it_would_open_and_an_operator_closes_that_first()
     site.must("public-address attach front db")?;
     until_address(&site, "front", "attached").await
 }
+
+#[tokio::test]
+async fn a_recovery_neither_reopens_a_partition_nor_guesses_an_adopted_instances_disk() -> Result<()> {
+    let mut site = DevSite::start(&["--hosts", "4"]).await?;
+    let image = format!("--image https://images.example/good.raw --sha256 {}", "ab".repeat(32));
+    site.must("ib create fast --tenant acme")?;
+    site.must("instance create left --host host-3 --vpc blue --ib fast")?;
+    reach(&site, "left", "ready", &[]).await?;
+    let config = site.directory().join("site-controller.toml");
+    site.must(&format!("backup create monday --config {}", config.display()))?;
+    site.must("instance update left --ib none")?;
+    site.must(&format!("instance create later --host host-4 --vpc blue {image}"))?;
+    for name in ["left", "later"] {
+        reach(&site, name, "ready", &[]).await?;
+    }
+    site.stop_controller().await?;
+    site.must(&format!("restore monday --config {} --reason drill", config.display()))?;
+    site.start_controller().await?;
+
+    dry_run_with(&site, "(left) of acme: the InfiniBand partition `fast`").await?;
+    dry_run_with(&site, "instances that are not in the backup: 1").await?;
+    assert!(site.must("instance adopt --all --yes")?.contains("its system disk"));
+    dry_run_with(&site, "4 of 4 DPUs").await?;
+    assert!(!site.sitectl("resume")?.0, "the opening holds the resume");
+    for line in ["instance update later --ib fast", "instance update left --label job=7"] {
+        let (is_accepted, said) = site.sitectl(line)?;
+        assert!(!is_accepted && said.contains("paused"), "{line}: {said}");
+    }
+    site.must("instance update left --ib none")?;
+    assert!(!site.must("resume")?.contains("OPENS"));
+
+    reach(&site, "later", "ready", &[]).await?;
+    let (is_accepted, said) = site.sitectl(&format!("instance reinstall later {image}"))?;
+    assert!(!is_accepted && said.contains("--disk serial="), "{said}");
+    site.must(&format!("instance reinstall later {image} --disk serial=SIM000004D0"))?;
+    Ok(())
+}
+
+#[tokio::test]
+async fn an_instance_that_was_reinstalled_since_the_backup_has_to_name_its_disk_again() -> Result<()> {
+    let mut site = DevSite::start(&["--hosts", "4"]).await?;
+    let image = format!("--image https://images.example/good.raw --sha256 {}", "ab".repeat(32));
+    site.must(&format!("instance create moved --host host-4 --vpc blue {image} --disk serial=SIM000004D0"))?;
+    reach(&site, "moved", "ready", &[]).await?;
+    let config = site.directory().join("site-controller.toml");
+    site.must(&format!("backup create monday --config {}", config.display()))?;
+    site.must("instance reinstall moved --disk serial=SIM000004D1 --wait")?;
+    site.stop_controller().await?;
+    site.must(&format!("restore monday --config {} --reason drill", config.display()))?;
+    site.start_controller().await?;
+
+    dry_run_with(&site, "runs a newer version").await?;
+    site.must("dpu accept host-4-dpu0")?;
+    dry_run_with(&site, "4 of 4 DPUs").await?;
+    site.must("resume")?;
+    reach(&site, "moved", "ready", &[]).await?;
+    let (is_accepted, said) = site.sitectl("instance reinstall moved")?;
+    assert!(!is_accepted && said.contains("--disk serial="), "{said}");
+    site.must("instance reinstall moved --disk serial=SIM000004D1")?;
+    Ok(())
+}

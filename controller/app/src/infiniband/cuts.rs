@@ -1,4 +1,4 @@
-//! What the end of the pause after a restore takes from tenants on InfiniBand. It does no I/O.
+//! What the end of the pause after a restore takes from tenants on InfiniBand, and what it opens. It does no I/O.
 
 use std::collections::{BTreeSet, HashMap};
 
@@ -38,4 +38,29 @@ pub(crate) fn cuts_by_resume(site: &SiteCache, switches: &rules::Site, report: &
         cuts.insert(format!("`resume` takes the InfiniBand key {key} from ports that are not in the backup"));
     }
     cuts
+}
+
+/// Returns a sentence for each instance that the restored database has in a partition whose key one of its ports lacks.
+pub(crate) fn openings_by_resume(site: &SiteCache, switches: &rules::Site, report: &FabricStatus) -> BTreeSet<String> {
+    let mut openings = BTreeSet::new();
+    let Some(settings) = &switches.fabric else { return openings };
+    let keys_by_port = keys_by_port(report, settings.pool);
+    for record in site.after("") {
+        // A quarantined host joins no partition, and neither does a released one.
+        let instance = record.instance.as_ref().filter(|instance| instance.deletion_requested_at.is_none());
+        let Some((instance, standing)) = instance.zip(Standing::of(&record, switches)) else { continue };
+        for (guid, id) in standing.asked.iter().filter(|_| !standing.is_cut_off) {
+            let Some(partition) = site.partitions.get(&id.to_string()).pop() else { continue };
+            if !keys_by_port.get(&guid.number()).is_some_and(|keys| keys.contains(&partition.pkey)) {
+                openings.insert(types::one_line(&format!(
+                    "`resume --force` OPENS for instance {} of {}: the InfiniBand partition `{}`, unless you run \
+                     `sitectl instance update --ib none` for it",
+                    instance.id_and_name(),
+                    instance.tenant,
+                    partition.metadata.name
+                )));
+            }
+        }
+    }
+    openings
 }

@@ -53,7 +53,7 @@ pub(super) async fn end_former_instance(
     tx.release_instance(former.id).await?;
     tx.tell_tenant(&former.tenant, format!("instance {} had ended, and is removed again", former.id_and_name()));
     Ok(Some(format!(
-        "removes instance {} of {}, which has ended since the backup",
+        "removes instance {} of {}, which has ended since the backup. Its usage record counts until this one began",
         former.id_and_name(),
         former.tenant
     )))

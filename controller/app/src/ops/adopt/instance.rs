@@ -26,7 +26,9 @@ impl Adoption<'_> {
         check_config(&reported.config)?;
         let mut config = forge::InstanceConfig { network_security_group_id: own_group, ..reported.config.clone() };
         if reported.lacks_image {
-            self.lost.push("its image or iPXE script, so a reinstallation has to name one".to_owned());
+            self.lost
+                .push("its image or iPXE script and its system disk, which a reinstallation has to name".to_owned());
+            self.tx.put_finding(&reported.host, &fleet::SYSTEM_DISK_LOST.finding(&true, self.now)).await?;
             if let Some(os) = &mut config.os
                 && std::mem::take(&mut os.run_provisioning_instructions_on_every_boot)
             {

@@ -107,7 +107,8 @@ impl Operations {
                 lost: Vec::new(),
             };
             adoption.run(caller, request.force).await.map_err(|error| of_host(record, hosts, error))?;
-            let Adoption { steps, lost, .. } = adoption;
+            let Adoption { mut steps, lost, .. } = adoption;
+            steps.dedup();
             adoptions.push(site::Adoption { steps, lost, ..described(record, reports.get(&record.host.id)) });
         }
         if request.dry_run {
@@ -126,7 +127,10 @@ impl Operations {
 /// Returns the instance that a host can adopt now.
 fn adoptable<'r>(record: &HostRecord, reports: &'r Reports) -> Result<&'r ReportedInstance, OpError> {
     let Some(served) = lost_instance(record) else {
-        return Err(refusal("no fenced DPU of this host reports an instance that the site lacks"));
+        return Err(refusal(
+            "no fenced DPU of this host reports an instance that the site lacks. The DPUs of a host that is off report only \
+             after `sitectl host power HOST on`",
+        ));
     };
     match reports.get(&record.host.id) {
         Some(Ok(reported)) if reported.id == served => {

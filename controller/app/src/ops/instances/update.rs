@@ -103,7 +103,8 @@ impl Operations {
         self.check_update_bounds(caller, &*self.store.cached().await?, id, &config, metadata.as_ref())?;
 
         let now = Timestamp::now();
-        let mut tx = self.begin(caller).await?;
+        let is_repair = self.repairs_paused_site(caller)?;
+        let mut tx = if is_repair { self.begin_even_if_paused(caller).await? } else { self.begin(caller).await? };
         let before = known_instance(&mut tx, caller, id).await?;
         let normalized = self.normalize_update(&mut tx, &mut config, &tenant, &before).await;
         let metadata = metadata_after_update(&before, &config, metadata, image_label)?;
@@ -134,6 +135,9 @@ impl Operations {
         }
         instance.config = config;
         instance.metadata = metadata;
+        if is_repair {
+            Box::pin(self.check_partition_repair(&mut tx, &before, &instance)).await?;
+        }
 
         let mut renewal = Renewal::NowOrNever;
         if is_changed {

@@ -74,7 +74,13 @@ impl Operations {
         let sender = match optional_address("source", &request.source)? {
             Some(source) if request.instance_id.is_empty() => match holder_of(&cache, source) {
                 Some(holder) => holder,
-                None => return self.reach_from_outside(&cache, source, &Question::of(&cache, &request)?),
+                None => {
+                    let question = Question::of(&cache, &request)?;
+                    return Ok(with_doubt(
+                        self.reach_from_outside(&cache, source, &question)?,
+                        question.receiver.iter(),
+                    ));
+                }
             },
             _ => host_of(&cache, "instance_id", &request.instance_id)?,
         };
@@ -82,7 +88,9 @@ impl Operations {
             return self
                 .reach_over_infiniband(&cache, [&sender, &*host_of(&cache, "destination", &request.destination)?]);
         }
-        self.reach_from_instance(&cache, &sender, &Question::of(&cache, &request)?)
+        let question = Question::of(&cache, &request)?;
+        let answer = self.reach_from_instance(&cache, &sender, &question)?;
+        Ok(with_doubt(answer, question.receiver.iter().chain([&sender])))
     }
 
     fn reach_from_instance(
@@ -184,6 +192,15 @@ fn answer(packet: &Packet, there: Verdict, back: impl FnOnce() -> Verdict) -> si
         let back = back();
         answer.replies_permitted = back.permitted;
         answer.replies_reason = back.reason;
+    }
+    answer
+}
+
+/// Adds to an answer that a DPU on the way does not run what the database says.
+fn with_doubt<'a>(mut answer: site::Reach, mut hosts: impl Iterator<Item = &'a Arc<HostRecord>>) -> site::Reach {
+    if let Some(dpu) = hosts.find_map(|record| record.fenced_dpu()) {
+        answer.reason +=
+            &format!("; but that is only the database's answer, and the fenced DPU {} runs other rules", dpu.name);
     }
     answer
 }

@@ -4,7 +4,7 @@ use fleet::{Dpu, Enforced, HeldVersions, Holding, HostRecord, InstanceInterface}
 use store::Tx;
 use types::Timestamp;
 
-use super::{fencing::unfence, holdings::differs_only_by_rollouts};
+use super::{fencing::unfence, holdings::differs_only_by_rollouts, system_disk::forget_system_disk};
 use crate::{
     interlocks::{has_instance_ended, is_quarantine_for_fenced, lost_hand_over, runs_other_instance},
     network::{OPERATOR, dpu_name, give_dpu_addresses, rivals_of_vpc},
@@ -60,8 +60,11 @@ impl Operations {
         {
             let read = instance.desired_instance_version;
             instance.desired_instance_version = past.next(now.micros());
+            let mut cause = format!("DPU {} was accepted", dpu.name);
+            if forget_system_disk(&mut tx, &record, &mut instance, now).await? {
+                cause += "; the system may have moved to another disk, so the next installation has to name one";
+            }
             tx.store_instance(&instance, instance.config_version, read).await?;
-            let cause = format!("DPU {} was accepted", dpu.name);
             tx.note_instance(&instance, &cause, OPERATOR, now).await?;
         }
         self.renumber(&mut tx, &record, &dpu, now).await?;

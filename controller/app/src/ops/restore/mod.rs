@@ -11,5 +11,7 @@
 mod accept;
 pub(super) mod fencing;
 pub(super) mod holdings;
+mod partition_repair;
 mod resume;
 mod survey;
+mod system_disk;

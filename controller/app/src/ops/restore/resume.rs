@@ -53,7 +53,7 @@ impl Operations {
         survey.cuts.sort();
         let mut unconfirmed = survey.take_unconfirmed();
         let all = unconfirmed.len();
-        let resumed = !request.dry_run && (all == 0 || request.force);
+        let resumed = !request.dry_run && (request.force || (all == 0 && !survey.opens_infiniband));
         if resumed {
             self.doubt(caller, &survey.silent_hosts, since).await?;
             self.hold_lost_hand_overs(caller, &survey.lost_hand_overs).await?;

@@ -11,7 +11,7 @@ use types::Timestamp;
 use super::holdings::differs_only_by_rollouts;
 use crate::{
     facts::awaits_call_home,
-    infiniband::cuts_by_resume,
+    infiniband::{cuts_by_resume, openings_by_resume},
     interlocks::{has_instance_ended, has_reported_since, lost_hand_over, lost_instance, runs_other_instance},
     ops::context::Operations,
     power,
@@ -58,6 +58,8 @@ pub(super) struct Survey {
     pub(super) cleanings: Vec<MachineId>,
     /// A service may have taken an order for these free hosts since the backup, which would harm a tenant.
     pub(super) served_hosts: Vec<MachineId>,
+    /// The resume itself would put a port back into a partition. No DPU stands in the way of that.
+    pub(super) opens_infiniband: bool,
     pub(super) openings: Vec<String>,
     pub(super) cuts: Vec<String>,
     pub(super) next_steps: Vec<String>,
@@ -97,6 +99,8 @@ impl Operations {
         }
         if let Some(report) = self.fabric.last_complete_report() {
             survey.cuts.extend(cuts_by_resume(site, self.queries.switches(), &report));
+            survey.openings.extend(openings_by_resume(site, self.queries.switches(), &report));
+            survey.opens_infiniband = !survey.openings.is_empty();
         } else if self.queries.switches().fabric.is_some() {
             survey
                 .next_steps
@@ -169,8 +173,10 @@ impl Operations {
         if let Some(ended) = record.instance.as_ref().filter(|instance| instance.deletion_requested_at.is_none())
             && (has_instance_ended(record) || runs_other_instance(record))
         {
+            let unless = if lost_instance(record).is_some() { ", unless you adopt its successor" } else { "" };
             survey.next_steps.push(format!(
-                "instance {} of {} has ended since the backup: run `sitectl instance delete {}` before you accept a DPU of {}",
+                "instance {} of {} has ended since the backup: run `sitectl instance delete {}` before you accept a DPU of \
+                 {}{unless}",
                 ended.id_and_name(), ended.tenant, ended.id, host.name
             ));
         }
