@@ -140,6 +140,15 @@ class Workplace:
         listed = self.api("GET", "servers")["servers"]
         return {server["name"]: server for server in listed if server["state"] != "terminating"}
 
+    def racks(self) -> Any:
+        """Returns the operator's report of capacity."""
+        return json.loads(self.run("sitectl capacity -o json"))["racks"]
+
+    def spare_hosts(self, rack: str) -> int:
+        """Returns the free hosts of a rack, or 0 while the site works on any there."""
+        (row,) = (row for row in self.racks() if row["rack"] == rack)
+        return 0 if row["releasing"] + row["busy"] else int(row["free"])
+
     def pull_cable(self, server: str) -> Path:
         """Takes an uplink of a server's host down, until the returned file is removed."""
         host = json.loads(self.run(f"sitectl instance show {server} --tenant globex -o json"))["host"]

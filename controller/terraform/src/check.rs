@@ -8,6 +8,8 @@ use std::{
     sync::{Mutex, MutexGuard, PoisonError},
 };
 
+use serde_json::Value as Json;
+
 use crate::{
     error::{Error, Result, with_causes},
     object::Object,
@@ -53,6 +55,8 @@ struct Seen {
     given_up: BTreeSet<Key>,
     /// Successors name these, which exist already. The map has one such successor for each.
     needed: BTreeMap<Key, String>,
+    /// The site has accepted these checks of the VPCs that the plan creates, by name.
+    new_vpcs: BTreeMap<String, Json>,
 }
 
 impl Seen {
@@ -64,6 +68,18 @@ impl Seen {
             )),
             _ => Ok(()),
         }
+    }
+
+    /// OpenTofu would create the one while it deletes the other, so the name may still be taken.
+    fn check_not_moved(&self, key: &Key) -> Result<()> {
+        let (type_name, name) = key;
+        if self.given_up.contains(key) && self.created.contains(key) {
+            return Err(Error::Contradiction(format!(
+                "one resource gives up the {type_name} `{name}`, and another creates it: add a `moved` block to keep it, \
+                 or apply its deletion first"
+            )));
+        }
+        Ok(())
     }
 }
 
@@ -86,9 +102,10 @@ impl Run {
     pub(crate) fn note_step(&self, type_name: &'static str, name: &str, step: Step<'_>) -> Result<()> {
         let key = (type_name, name.to_owned());
         self.seen().new_names.insert(key.clone());
-        if !matches!(step, Step::Update { .. }) && !self.seen().created.insert(key) {
+        if !matches!(step, Step::Update { .. }) && !self.seen().created.insert(key.clone()) {
             return Err(Error::Contradiction(format!("two resources of the type {type_name} get the name `{name}`")));
         }
+        self.seen().check_not_moved(&key)?;
         match step {
             Step::Replacement { predecessor, .. } if predecessor.name != name => {
                 self.note_deletion(type_name, &predecessor.name)
@@ -107,6 +124,7 @@ impl Run {
         let key = (type_name, name.to_owned());
         let mut seen = self.seen();
         seen.given_up.insert(key.clone());
+        seen.check_not_moved(&key)?;
         seen.check_not_given_up(&key)
     }
 
@@ -121,6 +139,15 @@ impl Run {
         }
         seen.needed.insert(key.clone(), successor.to_owned());
         seen.check_not_given_up(&key)
+    }
+
+    pub(crate) fn note_new_vpc(&self, name: &str, check: Json) {
+        self.seen().new_vpcs.insert(name.to_owned(), check);
+    }
+
+    /// Returns the check of a VPC that this run will create.
+    pub(crate) fn new_vpc(&self, name: &str) -> Option<Json> {
+        self.seen().new_vpcs.get(name).cloned()
     }
 
     /// Returns true if this run will give a name to a resource of a type. The empty name stands for any.
@@ -169,11 +196,16 @@ mod tests {
         assert!(run.note_need("web", "key", "ada").is_err());
         run.note_need("web", "key", "bob").unwrap();
         assert!(run.note_deletion("key", "bob").is_err());
+    }
 
-        // Another resource takes the name over, but only one can.
+    #[test]
+    fn a_name_goes_to_one_resource_and_moves_only_by_a_block() {
+        let run = Run::default();
         run.note_step("key", "eve", Step::Creation).unwrap();
-        assert!(run.note_need("web", "key", "eve").is_ok() && run.note_deletion("key", "eve").is_ok());
         assert!(run.note_step("key", "eve", Step::Creation).is_err());
+        assert!(run.note_deletion("key", "eve").unwrap_err().to_string().contains("`moved`"));
+        run.note_deletion("key", "ada").unwrap();
+        assert!(run.note_step("key", "ada", Step::Creation).unwrap_err().to_string().contains("`moved`"));
     }
 
     #[test]

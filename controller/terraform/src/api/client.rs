@@ -66,14 +66,14 @@ impl Api {
     /// Asks whose token this is. A wrong path would answer "not found" to every read, and resources would leave the
     /// state. With an operator's token, a name could stand for the resource of any tenant.
     async fn read_owner(&self) -> Result<Owner> {
-        let wrong_endpoint = || Error::invalid("endpoint", "is not the API of a controller of Rackgate 0.6.0 or later");
+        let wrong_endpoint = || Error::invalid("endpoint", "is not the API of a controller of Rackgate 0.7.0 or later");
         let caller = match self.send(self.request(Method::GET, &["caller"])?).await {
             Err(Error::Refused { status: StatusCode::NOT_FOUND, .. } | Error::Incomplete(_)) => {
                 return Err(wrong_endpoint());
             }
             answer => answer?,
         };
-        if !caller.is_true("reads_server_options") {
+        if !caller.is_true("checks_by_allocation") {
             return Err(wrong_endpoint());
         }
         if caller.text("tenant_created_at").is_empty() {
@@ -119,6 +119,22 @@ impl Api {
         self.send(request.json(&body.into())).await
     }
 
+    /// Creates something of a `kind` that the site can check. After a refusal, it asks the site whether a release under way
+    /// will end that, and then waits. `request` is `body` in the form of that check.
+    pub(crate) async fn post_when_possible(&self, path: &str, body: Json, kind: &str, request: Json) -> Result<Object> {
+        let mut wait = self.wait();
+        loop {
+            let post = self.request(Method::POST, &[path])?.header("Idempotency-Key", Uuid::new_v4().to_string());
+            let refusal = match self.send_while(post.json(&body), |error| is_transient(error) && !is_busy(error)).await
+            {
+                Err(refusal) if is_shortage(&refusal) || is_busy(&refusal) => refusal,
+                decided => return decided.map(|answer| answer.body),
+            };
+            self.check(kind, request.clone()).await?;
+            wait.pause(refusal.to_string()).await?;
+        }
+    }
+
     pub(crate) async fn put(&self, path: &[&str], body: impl Into<Json>) -> Result<Object> {
         self.send(self.request(Method::PUT, path)?.json(&body.into())).await
     }
@@ -157,9 +173,15 @@ impl Api {
         if is_new {
             request = request.header(IF_NONE_MATCH, "*");
         }
-        let is_busy = |error: &Error| {
-            matches!(error, Error::Refused { status: StatusCode::CONFLICT, .. }) && error.has_reason("try_again")
-        };
+        self.send_check(request).await
+    }
+
+    /// Works like [`Self::check`] for a whole `RequestCheck`, which has premises beside its request.
+    pub(crate) async fn check_on_premises(&self, check: &Json) -> Result<Option<String>> {
+        self.send_check(self.request(Method::POST, &["request-checks"])?.json(check)).await
+    }
+
+    async fn send_check(&self, request: RequestBuilder) -> Result<Option<String>> {
         match self.send_while(request, |error| is_transient(error) && !is_busy(error)).await {
             Err(error) if is_busy(&error) => Ok(Some(format!("the site cannot check this request now: {error}"))),
             decided => decided.map(|answer| answer.warning),
@@ -209,6 +231,16 @@ pub(crate) fn unless_gone(outcome: Result<Object>) -> Result<Option<Object>> {
         Err(error) if error.has_reason("not_found") => Ok(None),
         other => other.map(Some),
     }
+}
+
+/// Returns true if the site asks for patience, for a reason other than its load.
+fn is_busy(error: &Error) -> bool {
+    matches!(error, Error::Refused { status: StatusCode::CONFLICT, .. }) && error.has_reason("try_again")
+}
+
+/// Returns true for a refusal for lack of hosts, of quota or of addresses.
+pub(crate) fn is_shortage(refusal: &Error) -> bool {
+    ["no_capacity", "quota_exceeded", "limit_reached"].into_iter().any(|reason| refusal.has_reason(reason))
 }
 
 fn retry_after(response: &Response) -> Option<Duration> {

@@ -4,5 +4,5 @@ mod client;
 mod retry;
 mod settings;
 
-pub(crate) use client::{Api, unless_gone};
+pub(crate) use client::{Api, is_shortage, unless_gone};
 pub(crate) use settings::{SETTINGS, Settings};

@@ -11,7 +11,7 @@ use serde_json::{Map, Value as Json, json};
 use uuid::Uuid;
 
 use super::{
-    server_check::{PlannedServers, is_shortage},
+    server_check::PlannedServers,
     server_plan::{self, DIGEST_PREFIX, SCHEMA},
 };
 use crate::{
@@ -32,9 +32,6 @@ const PATCHED: &[&str] = &["security_group", "partition", "labels", "protected"]
 /// A creation waits until no server has been released for so long. Otherwise the first successor in a placement group
 /// would join members that are about to go.
 const QUIET_TIME: Duration = Duration::from_secs(2);
-/// For so long the site may see no host on its way back, although this run has released one. A host that has just been
-/// wiped can be withheld for a moment.
-const SHORTAGE_PATIENCE: Duration = Duration::from_secs(90);
 
 #[derive(Default)]
 pub(super) struct Server {
@@ -57,27 +54,6 @@ impl Server {
 
     fn has_just_released(&self) -> bool {
         self.releases().last_at.is_some_and(|at| at.elapsed() < QUIET_TIME)
-    }
-
-    /// Sends a request for a server, and repeats it while the hosts or the quota that it lacks are on their way back.
-    async fn create_when_possible(&self, api: &Api, body: Map<String, Json>) -> Result<Object> {
-        let mut wait = api.wait();
-        let mut last_hope = Instant::now();
-        loop {
-            let refusal = match api.post(&[PATH], body.clone()).await {
-                Err(refusal) if is_shortage(&refusal) => refusal,
-                decided => return decided,
-            };
-            if api.check("servers", json!({"request": body})).await.is_ok() {
-                last_hope = Instant::now();
-            } else {
-                let has_released = self.releases().last_at.is_some();
-                if !has_released || refusal.has_reason("quota_exceeded") || last_hope.elapsed() > SHORTAGE_PATIENCE {
-                    return Err(refusal);
-                }
-            }
-            wait.pause(refusal.to_string()).await?;
-        }
     }
 }
 
@@ -146,7 +122,8 @@ impl Resource for Server {
         if let Some(former) = self.releases().by_group.get(planned.text("placement_group")) {
             body.insert("replaces".to_owned(), former.as_str().into());
         }
-        let created = self.create_when_possible(api, body).await;
+        let check = json!({"request": body});
+        let created = api.post_when_possible(PATH, body.into(), "servers", check).await;
         self.planned.note_created(planned.text("name"));
         let created = created?;
         let server = items(created.get("servers")).first().ok_or(Error::Incomplete("the server"))?;
@@ -210,8 +187,10 @@ fn keys_of(planned: &Object) -> Map<String, Json> {
 fn reinstallation(change: &Change) -> Map<String, Json> {
     let mut body = keys_of(&change.planned);
     body.extend(change.planned.body(&["image"]));
-    // Unchanged user data is left out, since the state of an imported server has only its digest.
-    body.extend(change.planned.body(&change.changed(&["user_data"])));
+    // The state of an imported server has only the digest of its user data, which the site then keeps.
+    if !change.planned.text("user_data").starts_with(DIGEST_PREFIX) {
+        body.insert("user_data".to_owned(), change.planned.text("user_data").into());
+    }
     body
 }
 
@@ -220,18 +199,25 @@ fn patch(change: &Change) -> Map<String, Json> {
     if change.changes("ssh_keys") && !change.changes("reinstallations") {
         body.insert("next_system".to_owned(), keys_of(&change.planned).into());
     }
+    if change.changes("placement_group_size") && !change.planned.text("placement_group").is_empty() {
+        body.extend(change.planned.body(&["placement_group_size"]));
+    }
     if change.changes("labels") {
         body.insert("remove_labels".to_owned(), change.removed_keys("labels").into());
     }
     body
 }
 
+/// The file describes the system that a server runs, and not one that somebody has stored for its next installation.
 fn to_attributes(mut server: Object) -> Object {
-    let user_data = match server.text("user_data_sha256") {
+    let installed =
+        if server.get("installed").is_object() { server.get("installed").clone().into() } else { server.clone() };
+    let user_data = match installed.text("user_data_sha256") {
         "" => String::new(),
         digest => format!("{DIGEST_PREFIX}{digest}"),
     };
     server.set("user_data", user_data);
-    server.set("installed_ssh_keys", server.get("ssh_keys").clone());
+    server.set("image", installed.text("image"));
+    server.set("installed_ssh_keys", installed.get("ssh_keys").clone());
     server
 }

@@ -8,7 +8,7 @@ use std::{
 use serde_json::{Map, Value as Json, json};
 
 use crate::{
-    api::Api,
+    api::{Api, is_shortage},
     check::{Run, Step},
     error::{Error, Result},
     object::{Object, items, text},
@@ -34,6 +34,7 @@ struct Planned {
 struct NewServer {
     /// Servers with the same values compete for the same hosts.
     placement: Map<String, Json>,
+    vpc: Json,
     is_successor: bool,
 }
 
@@ -67,7 +68,7 @@ impl PlannedServers {
             Step::Creation | Step::Replacement { .. } => self.creation_check(step, config, request),
         };
         leave_out_new_names(run, config, &mut check);
-        match api.check("servers", check).await {
+        match ask(api, run, config, check).await {
             // Which of the new servers get what there is, only the apply would show.
             Err(refusal)
                 if is_shortage(&refusal) && matches!(step, Step::Creation) && self.has_successor_like(config) =>
@@ -81,7 +82,10 @@ impl PlannedServers {
     }
 
     fn has_successor_like(&self, config: &Object) -> bool {
-        self.planned().by_name.values().any(|other| other.is_successor && other.has_type_of(config))
+        self.planned()
+            .by_name
+            .values()
+            .any(|other| other.is_successor && (other.has_type_of(config) || other.shares_vpc_with(config)))
     }
 
     fn creation_check(&self, step: Step<'_>, config: &Object, request: Map<String, Json>) -> Json {
@@ -93,30 +97,43 @@ impl PlannedServers {
         let placement = config.body(&PLACED_BY);
         let of_its_type = planned.by_name.values().filter(|other| other.has_type_of(config));
         let (beside, elsewhere): (Vec<_>, Vec<_>) = of_its_type.partition(|other| other.placement == placement);
+        let vpc = config.get("vpc").clone();
         let check = json!({
             "request": request,
             "released": planned.released,
             "broken": planned.broken,
             "others": beside.len(),
             "others_elsewhere": elsewhere.len(),
+            "others_in_vpc": planned.by_name.values().filter(|other| other.shares_vpc_with(config)).count(),
             "skips_hosts": config.has_unknown(&PLACED_BY),
         });
-        let server = NewServer { placement, is_successor: !matches!(step, Step::Creation) };
+        let server = NewServer { placement, vpc, is_successor: !matches!(step, Step::Creation) };
         planned.by_name.insert(config.text("name").to_owned(), server);
         check
     }
 }
 
 impl NewServer {
+    /// A VPC can be left out only by a tenant that has one.
+    fn shares_vpc_with(&self, config: &Object) -> bool {
+        self.vpc.is_null() || config.get("vpc").is_null() || self.vpc == *config.get("vpc")
+    }
+
     /// A type can be left out only on a site that has one.
     fn has_type_of(&self, config: &Object) -> bool {
         self.placement.get("type").is_none_or(|own| config.get("type").is_null() || own == config.get("type"))
     }
 }
 
-/// Returns true for a refusal for lack of hosts or of quota.
-pub(super) fn is_shortage(refusal: &Error) -> bool {
-    refusal.has_reason("no_capacity") || refusal.has_reason("quota_exceeded")
+/// Asks about a server, and about the addresses of its VPC if that does not exist yet.
+async fn ask(api: &Api, run: &Run, config: &Object, check: Json) -> Result<Option<String>> {
+    if let Some(mut vpc_check) = run.new_vpc(config.text("vpc"))
+        && let Some(others) = check["others_in_vpc"].as_u64()
+    {
+        vpc_check["servers_in_vpc"] = (others + 1).into();
+        api.check_on_premises(&vpc_check).await?;
+    }
+    api.check("servers", check).await
 }
 
 fn note_needs(run: &Run, config: &Object) -> Result<()> {
@@ -131,6 +148,10 @@ fn note_needs(run: &Run, config: &Object) -> Result<()> {
 fn update_check(prior: &Object, mut request: Map<String, Json>) -> Json {
     request.retain(|field, _| !PLACED_BY.contains(&field.as_str()));
     request.extend(prior.body(&["vpc", "type"]));
+    // It keeps the system that it has, also if the image of that name has been deleted since.
+    if request.get("image") == Some(prior.get("image")) {
+        request.remove("image");
+    }
     json!({"request": request, "released": [prior.text("id")], "skips_hosts": true})
 }
 

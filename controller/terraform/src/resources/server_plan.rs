@@ -33,9 +33,10 @@ pub(super) const SCHEMA: &[Attribute] = &[
     Attribute::new("type", Text, SiteDefault, "May be left out if the site has one type.").replacing(),
     Attribute::new("vpc", Text, SiteDefault, "May be left out if the tenant has one VPC.").replacing(),
     Attribute::new("placement_group", Text, KeptByDefault, "The servers with one value share a rack.").replacing(),
-    // Only the group's first server needs it, so a change of it changes no server.
+    // The site goes by the smallest size in a group, so only a smaller one changes a server.
     Attribute::new("placement_group_size", Number, EmptyByDefault, "The group begins in a rack with room for so many.")
-        .compared_by(|_, _| true),
+        .compared_by(is_no_smaller_size)
+        .never_refreshed(),
     Attribute::new("same", Text, KeptByDefault, "What the group shares instead: a label's key, or `rack=NAME`.")
         .compared_by(same_placement)
         .replacing(),
@@ -153,6 +154,10 @@ fn plan_reinstallation(plan: &mut Plan, is_certain: bool, cause: &str) {
         summary: format!("The system's disk of `{}` will be overwritten", planned.text("name")),
         detail: format!("The server has `reinstall_in_place`, and {cause}."),
     });
+}
+
+fn is_no_smaller_size(prior: &Json, wanted: &Json) -> bool {
+    wanted.as_u64().is_none_or(|wanted| wanted == 0 || wanted >= prior.as_u64().unwrap_or_default())
 }
 
 fn same_placement(one: &Json, other: &Json) -> bool {

@@ -2,7 +2,6 @@
 
 use async_trait::async_trait;
 use serde_json::{Value as Json, json};
-use uuid::Uuid;
 
 use crate::{
     api::Api,
@@ -58,20 +57,17 @@ impl Resource for Vpc {
         Ok(())
     }
 
-    async fn check(&self, api: &Api, _run: &Run, step: Step<'_>, config: &Object) -> Result<Option<String>> {
+    async fn check(&self, api: &Api, run: &Run, step: Step<'_>, config: &Object) -> Result<Option<String>> {
         if matches!(step, Step::Update { .. }) || config.is_unknown("prefixes") {
             return Ok(None);
         }
-        let mut body = config.body(CREATED_WITH);
-        let Step::Replacement { predecessor, .. } = step else { return api.check("vpc", body).await };
-        // The predecessor still has its name, its prefixes and its part of the tenant's blocks.
-        if predecessor.name == config.text("name") {
-            body.insert("name".to_owned(), format!("{:.8}", Uuid::new_v4().to_string()).into());
+        let mut check = json!({"vpc": config.body(CREATED_WITH)});
+        if let Step::Replacement { predecessor, .. } = step {
+            check["replaced_vpc"] = predecessor.id.as_str().into();
         }
-        match api.check("vpc", body).await {
-            Err(refusal) if refusal.has_reason("refused") || refusal.has_reason("limit_reached") => Ok(None),
-            answer => answer,
-        }
+        let warning = api.check_on_premises(&check).await?;
+        run.note_new_vpc(config.text("name"), check);
+        Ok(warning)
     }
 
     async fn read(&self, api: &Api, id: &str) -> Result<Option<Object>> {
@@ -79,7 +75,8 @@ impl Resource for Vpc {
     }
 
     async fn create(&self, api: &Api, planned: &Object) -> Result<Object> {
-        api.post(&[PATH], planned.body(CREATED_WITH)).await.map(to_attributes)
+        let body = Json::from(planned.body(CREATED_WITH));
+        api.post_when_possible(PATH, body.clone(), "vpc", body).await.map(to_attributes)
     }
 
     async fn finish_creation(&self, api: &Api, created: &Object) -> Result<()> {
