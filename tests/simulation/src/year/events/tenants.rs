@@ -184,6 +184,17 @@ pub(crate) enum TenantEvent {
         #[serde(default = "one")]
         generations: usize,
     },
+    /// An operator reserves hosts for a tenant, unless the site has its reservation already.
+    Reserve {
+        tenant: String,
+        count: u32,
+        /// They have to be in the rack of the host with this number.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        rack_of: Option<usize>,
+    },
+    EndReservation {
+        tenant: String,
+    },
     Quarantine {
         host: usize,
     },

@@ -3,7 +3,9 @@
 use anyhow::{Result, ensure};
 use proto::tenants::{CreateServersRequest, UpdateServerRequest};
 
-use super::{belongings, networks, operator, overreach, public_addresses, servers, tokens, trespasses, vpc_changes};
+use super::{
+    belongings, networks, operator, overreach, public_addresses, reservations, servers, tokens, trespasses, vpc_changes,
+};
 use crate::{logs::SECRET, site::Site, year::events::tenants::TenantEvent};
 
 fn index_of(site: &Site, host: usize) -> Result<usize> {
@@ -121,6 +123,11 @@ pub(in crate::year) async fn happen(site: &mut Site, event: &TenantEvent) -> Res
         }
         TenantEvent::RenewToken { tenant } => tokens::renew(site, tenant).await?,
         TenantEvent::RevokeToken { tenant, generations } => tokens::revoke(site, tenant, *generations).await?,
+        TenantEvent::Reserve { tenant, count, rack_of } => {
+            let at = rack_of.map(|host| index_of(site, host)).transpose()?;
+            reservations::reserve(site, tenant, *count, at).await?;
+        }
+        TenantEvent::EndReservation { tenant } => reservations::end(site, tenant).await?,
         TenantEvent::Quarantine { host } => operator::quarantine(site, index_of(site, *host)?).await?,
         TenantEvent::EndQuarantine { host } => operator::end_quarantine(site, index_of(site, *host)?).await?,
     }

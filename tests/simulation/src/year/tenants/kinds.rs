@@ -33,6 +33,7 @@ pub(super) const REQUESTS: &[Kind<Request>] = &[
     Kind::new(2, housekeeping),
     Kind::new(3, mistakes),
     Kind::new(2, short_quarantine),
+    Kind::new(2, reservation),
 ];
 
 /// So many hosts are mostly rented.
@@ -82,6 +83,22 @@ fn short_quarantine(scene: &mut Scene<'_>) -> Option<Request> {
     let quarantined = &scene.site.world.tenants.quarantined;
     let host = scene.server_where(|server| !quarantined.contains(&server.at))?.at + 1;
     Some(vec![TenantEvent::Quarantine { host }.into(), Event::Wait(180), TenantEvent::EndQuarantine { host }.into()])
+}
+
+/// A tenant gets a reservation, and gives a server back while tenants ask for hosts.
+fn reservation(scene: &mut Scene<'_>) -> Option<Request> {
+    let (tenant, name) = names(scene.server()?);
+    let rack_of = if scene.chance(50) { Some(scene.host()) } else { None };
+    let mut events =
+        vec![TenantEvent::Reserve { tenant: tenant.clone(), count: scene.one_of(&[2, 3, 5]), rack_of }.into()];
+    if scene.chance(50) {
+        events.push(TenantEvent::GiveBack { tenant: tenant.clone(), name, broken: false }.into());
+    }
+    events.extend(creation(scene, None));
+    events.push(Event::Wait(scene.one_of(&[30, 240])));
+    events.extend(creation(scene, None));
+    events.push(TenantEvent::EndReservation { tenant }.into());
+    Some(events)
 }
 
 fn server_off(scene: &mut Scene<'_>) -> Option<Trouble> {

@@ -8,6 +8,7 @@
 //! ready, traffic                the checks
 //! trespasses, overreach         requests that have to be refused
 //! public_addresses, tokens      their calls and their checks
+//! reservations                  the same
 //! belongings                    labels, names, bills and audit events, with their checks
 //! flow                          follows one packet through groups and DPUs
 //! calls                         binds a call to a tenant, and shows tenants their servers
@@ -23,6 +24,7 @@ mod operator;
 mod overreach;
 mod public_addresses;
 mod ready;
+mod reservations;
 mod servers;
 mod tokens;
 mod traffic;

@@ -48,6 +48,7 @@ fn reference(id: &str) -> ServerRef {
 pub(super) async fn create(site: &mut Site, tenant: &str, request: CreateServersRequest) -> Result<()> {
     let operators = site.controller.operators.clone();
     let what = format!("{tenant} asks for {} of `{}` in VPC {}", request.count(), request.name, request.vpc);
+    let mut promise = super::reservations::promise_against(site, tenant).await?;
     let Some(created) = ask(site, &what, operators.create_servers(as_tenant(tenant, request.clone()))).await? else {
         return Ok(());
     };
@@ -58,6 +59,9 @@ pub(super) async fn create(site: &mut Site, tenant: &str, request: CreateServers
             continue;
         }
         let at = granted_host(site, &shown.id).with_context(|| format!("{} has no host", shown.name))?;
+        if let Some(promise) = &mut promise {
+            promise.judge(site, at);
+        }
         let has_image = !request.image.is_empty();
         let granted = Rental { host: at, tenant: tenant.to_owned(), has_image, is_granted: true, ..Rental::default() };
         site.careless.as_mut().context("a year keeps rentals")?.rentals.insert(shown.id.clone(), granted);
@@ -306,6 +310,8 @@ pub(super) async fn reinstall(site: &mut Site, server: &Server) -> Result<()> {
     let request = reinstallation(site, server);
     let operators = site.controller.operators.clone();
     if !reset(site, server, "reinstalled", operators.reinstall_server(request)).await? {
+        // After a restore, the tenant may have to name the disk, and these machines do not model where a system is.
+        site.expect_refusal("has lost which disk");
         return Ok(());
     }
     if let Some(rental) = rental(site, &server.id) {
