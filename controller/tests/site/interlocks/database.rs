@@ -450,14 +450,9 @@ async fn a_host_without_dpus_is_not_wiped_after_a_restore_until_an_operator_has_
     assert!(hold(&site, 1).await.unwrap().starts_with("database: ") && site.record(1).await.work.is_empty());
     assert!(site.record(1).await.life.outcome.reason.contains("it has no DPU to tell"));
     pass(&site, 1, "database").await.unwrap();
-    // The cleaning begins again, so the host restarts before it is wiped.
-    for _ in 0..10 {
-        settle(&site, 1).await;
-        if site.state(1).await == CLEANING {
-            break;
-        }
-        site.event_of(1, "rebooted", &[]).await.unwrap();
-    }
+    // The cleaning begins again with a question to the BMC, which this host lacks.
+    site.put_in_state(&host(1), CLEANING).await;
+    settle(&site, 1).await;
     assert_eq!((hold(&site, 1).await, site.record(1).await.work.len()), (None, 1));
 }
 

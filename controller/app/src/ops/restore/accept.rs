@@ -60,12 +60,12 @@ impl Operations {
         {
             let read = instance.desired_instance_version;
             instance.desired_instance_version = past.next(now.micros());
-            let mut cause = format!("DPU {} was accepted", dpu.name);
-            if forget_system_disk(&mut tx, &record, &mut instance, now).await? {
-                cause += "; the system may have moved to another disk, so the next installation has to name one";
-            }
             tx.store_instance(&instance, instance.config_version, read).await?;
+            let cause = format!("DPU {} was accepted", dpu.name);
             tx.note_instance(&instance, &cause, OPERATOR, now).await?;
+        }
+        if !differs_only_by_rollouts(&self.store, &dpu.id) {
+            forget_system_disk(&mut tx, &record, now).await?;
         }
         self.renumber(&mut tx, &record, &dpu, now).await?;
         unfence(&mut tx, &self.store, &dpu, &held, now).await?;
