@@ -116,9 +116,9 @@ async fn a_successor_counts_on_the_address_and_the_prefix_of_its_predecessor_unl
 
     let token = operator.must("POST tokens", json!({ "name": "ada", "role": "operator" })).await;
     let ada = Client { token: token["secret"].as_str().unwrap().into(), ..acme.clone() };
-    // This host has no BMC that answers, but the operator's wish is stored.
-    let (_, said) = market.sitectl(&ada, "host power host-8 off --force").await;
-    assert!(said.contains("as an operator asked"), "{said}");
+    let fault = "health create host-8-dpu0 --mode replace --probe BgpPeeringTor --message down";
+    let (code, said) = market.sitectl(&ada, fault).await;
+    assert_eq!(code, 0, "{said}");
     let servers = json!({ "request": elsewhere, "released": [id] });
     crate::support::eventually("the site to know that the release would wait", async || {
         check(acme, "servers", servers.clone()).await == "429 limit_reached vpc"
