@@ -53,6 +53,8 @@ struct Seen {
     doubtful: BTreeMap<Key, String>,
     /// The plan deletes the resources with these names.
     given_up: BTreeSet<Key>,
+    /// The plan replaces the resources with these names.
+    replaced: BTreeSet<Key>,
     /// Successors name these, which exist already. The map has one such successor for each.
     needed: BTreeMap<Key, String>,
     /// The site has accepted these checks of the VPCs that the plan creates, by name.
@@ -106,6 +108,9 @@ impl Run {
             return Err(Error::Contradiction(format!("two resources of the type {type_name} get the name `{name}`")));
         }
         self.seen().check_not_moved(&key)?;
+        if let Step::Replacement { predecessor, .. } = step {
+            self.seen().replaced.insert((type_name, predecessor.name.clone()));
+        }
         match step {
             Step::Replacement { predecessor, .. } if predecessor.name != name => {
                 self.note_deletion(type_name, &predecessor.name)
@@ -139,6 +144,11 @@ impl Run {
         }
         seen.needed.insert(key.clone(), successor.to_owned());
         seen.check_not_given_up(&key)
+    }
+
+    /// Returns true if this run will replace the resource that has this name now.
+    pub(crate) fn will_replace(&self, type_name: &'static str, name: &str) -> bool {
+        self.seen().replaced.contains(&(type_name, name.to_owned()))
     }
 
     pub(crate) fn note_new_vpc(&self, name: &str, check: Json) {

@@ -52,6 +52,11 @@ pub(crate) trait Resource: Send + Sync {
         Ok(None)
     }
 
+    /// Refuses to keep a resource that would stand in the way of another step of the plan.
+    fn review_keeping(&self, _run: &Run, _prior: &Object) -> Result<()> {
+        Ok(())
+    }
+
     fn review_deletion(&self, _prior: &Object) -> Result<()> {
         Ok(())
     }

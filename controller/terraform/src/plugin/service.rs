@@ -110,6 +110,9 @@ impl Service {
         let mut plan = plan_update(resource.schema(), prior, &config);
         resource.review_update(&mut plan)?;
         let Change { prior, planned } = &plan.change;
+        if plan.replaced_for.is_empty() {
+            resource.review_keeping(&self.run, prior)?;
+        }
         if plan.replaced_for.is_empty() && planned != prior {
             plan.warnings.extend(self.check(resource, check::Step::Update { prior }, &config).await?);
         }

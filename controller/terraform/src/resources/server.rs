@@ -93,6 +93,18 @@ impl Resource for Server {
         self.planned.note_release(prior.text("id"));
     }
 
+    fn review_keeping(&self, run: &Run, prior: &Object) -> Result<()> {
+        let vpc = prior.text("vpc");
+        if run.will_replace("rackgate_vpc", vpc) {
+            return Err(Error::Contradiction(format!(
+                "the plan replaces the VPC `{vpc}`, but keeps its instance `{}`: give the VPC a new name, so that its \
+                 instances are replaced with it",
+                prior.text("name")
+            )));
+        }
+        Ok(())
+    }
+
     fn review_deletion(&self, prior: &Object) -> Result<()> {
         server_plan::check_unprotected(prior)
     }

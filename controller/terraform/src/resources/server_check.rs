@@ -131,7 +131,12 @@ async fn ask(api: &Api, run: &Run, config: &Object, check: Json) -> Result<Optio
         && let Some(others) = check["others_in_vpc"].as_u64()
     {
         vpc_check["servers_in_vpc"] = (others + 1).into();
-        api.check_on_premises(&vpc_check).await?;
+        // Any other refusal is about the VPC itself, which exists once the apply has begun.
+        if let Err(refusal) = api.check_on_premises(&vpc_check).await
+            && (is_shortage(&refusal) || !matches!(refusal, Error::Refused { .. }))
+        {
+            return Err(refusal);
+        }
     }
     api.check("servers", check).await
 }
