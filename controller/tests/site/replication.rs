@@ -92,7 +92,12 @@ async fn needs_postgres_a_promoted_replica_has_every_acknowledged_write() {
     })
     .await;
     let promised: BTreeSet<_> = std::iter::from_fn(|| promises.try_recv().ok()).collect();
-    let listed = client.list_vpcs(ListVpcsRequest::default()).await.unwrap().into_inner().vpcs;
+    // The controller may notice only now that it has to take its lock again, and then closes its connections.
+    let mut listed = Vec::new();
+    eventually("the list of VPCs", async || {
+        client.list_vpcs(ListVpcsRequest::default()).await.map(|answer| listed = answer.into_inner().vpcs).is_ok()
+    })
+    .await;
     let listed: BTreeSet<_> = listed.into_iter().map(|vpc| (vpc.name, vpc.vni)).collect();
     assert_eq!(promised.difference(&listed).next(), None, "it was acknowledged, and is lost");
     let stored = replica.sql("postgres", "SELECT name FROM vpcs");
