@@ -190,9 +190,11 @@ async fn an_instance_that_was_reinstalled_since_the_backup_has_to_name_its_disk_
     site.start_controller().await?;
 
     dry_run_with(&site, "runs a newer version").await?;
+    site.must("resume --force")?;
+    // This request would wait for the acceptance, and then overwrite the disk that the backup names.
+    let (is_accepted, said) = site.sitectl("instance reinstall moved")?;
+    assert!(!is_accepted && said.contains("has not confirmed"), "{said}");
     site.must("dpu accept host-4-dpu0")?;
-    dry_run_with(&site, "4 of 4 DPUs").await?;
-    site.must("resume")?;
     reach(&site, "moved", "ready", &[]).await?;
     let (is_accepted, said) = site.sitectl("instance reinstall moved")?;
     assert!(!is_accepted && said.contains("--disk serial="), "{said}");

@@ -29,6 +29,7 @@ use crate::{
         error::{OpError, invalid},
         evidence::waiver::waive_wipe,
         paging::{Page, PageSize},
+        restore::system_disk::forget_system_disk,
     },
 };
 
@@ -119,7 +120,12 @@ impl Operations {
                 Custody::Unknown(Doubt::Fenced(dpu)) => {
                     return Err(refused(&format!("has a fenced DPU: `sitectl dpu accept {dpu}` lets it go on")));
                 }
-                Custody::Unknown(Doubt::Restored | Doubt::EmptyStart) | Custody::Known(_) => {
+                Custody::Unknown(Doubt::Restored) => {
+                    // No machine has said whether the tenant has moved its system since the backup.
+                    forget_system_disk(&mut tx, &record, now).await?;
+                    tx.put_finding(&host.id, &DatabaseTrust::FINDING.finding(&DatabaseTrust::Vouched, now)).await?;
+                }
+                Custody::Unknown(Doubt::EmptyStart) | Custody::Known(_) => {
                     tx.put_finding(&host.id, &DatabaseTrust::FINDING.finding(&DatabaseTrust::Vouched, now)).await?;
                 }
             },

@@ -11,7 +11,7 @@ use types::Timestamp;
 use super::{lookup::known_instance, reserved_labels::check_unprotected, tenant_view::unapproved_updates};
 use crate::{
     facts,
-    interlocks::Unreadable,
+    interlocks::{Unreadable, unknown_tenant_risk},
     ops::{
         caller::{Caller, Permission},
         context::Operations,
@@ -140,6 +140,7 @@ impl Operations {
             check_unprotected(instance)?;
         }
         if let Some(instance) = record.instance.as_ref().filter(|instance| self.installs(instance)) {
+            check_confirmed(record)?;
             // An alert replaces the report of a silent agent, so nobody knows whether that agent relays.
             let is_silent = silent_dpus(record, &self.queries.rules().of(record), request.at) > 0;
             if is_silent && !facts::agent_relays_boots(record) {
@@ -152,6 +153,17 @@ impl Operations {
         }
         Ok(request)
     }
+}
+
+/// Refuses a reinstallation while a restored database may be wrong about the host. The request would wait, and then
+/// overwrite the disk that the backup names, on which the tenant may have put data since.
+fn check_confirmed(record: &HostRecord) -> Result<(), OpError> {
+    if unknown_tenant_risk(record, None).is_none() {
+        return Ok(());
+    }
+    let why = "the site was restored from a backup, and has not confirmed what this instance's host runs: if the instance \
+               is off, start it first, and otherwise ask the site's operators";
+    Err(OpError::FailedPrecondition(why.to_owned()))
 }
 
 /// Refuses to start a host that an operator has turned off. Tenants are not told the operator's reason.

@@ -14,4 +14,4 @@ pub(super) mod holdings;
 mod partition_repair;
 mod resume;
 mod survey;
-mod system_disk;
+pub(super) mod system_disk;

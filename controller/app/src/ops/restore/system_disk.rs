@@ -1,4 +1,4 @@
-//! Forgets where an instance's system is, if the instance has changed since the backup.
+//! Forgets where an instance's system is, if the instance may have changed since the backup.
 //!
 //! A tenant may have reinstalled onto another disk, and put its data on the former one. The backup's choice of a disk would
 //! then make the next installation overwrite that data.
@@ -11,7 +11,11 @@ use types::Timestamp;
 use crate::network::OPERATOR;
 
 /// Makes the next installation of the host's instance name its disk.
-pub(super) async fn forget_system_disk(tx: &mut Tx, record: &HostRecord, now: Timestamp) -> Result<(), StoreError> {
+pub(in crate::ops) async fn forget_system_disk(
+    tx: &mut Tx,
+    record: &HostRecord,
+    now: Timestamp,
+) -> Result<(), StoreError> {
     let is_lost_already = fleet::SYSTEM_DISK_LOST.is_set(record) && record.system_disk().is_none();
     // The resume holds an installation that the backup has as unfinished, and an operator decides about it.
     let is_unfinished =

@@ -312,6 +312,7 @@ pub(super) async fn reinstall(site: &mut Site, server: &Server) -> Result<()> {
     if !reset(site, server, "reinstalled", operators.reinstall_server(request)).await? {
         // After a restore, the tenant may have to name the disk, and these machines do not model where a system is.
         site.expect_refusal("has lost which disk");
+        site.expect_refusal("has not confirmed what this instance's host runs");
         return Ok(());
     }
     if let Some(rental) = rental(site, &server.id) {
