@@ -14,8 +14,11 @@
     const LETTERS_OF_LONG_SECTION = 2000;
     const WEIGHT_OF_REFERENCE = 0.6;
 
-    /** @type {(text: string) => string[]} */
-    const wordsOf = (text) => text.toLowerCase().match(/\w+/g) ?? [];
+    /**
+     * Returns the words of a text. All numbers count as one word, because a pasted message has others than the manual.
+     * @type {(text: string) => string[]}
+     */
+    const wordsOf = (text) => text.toLowerCase().replace(/\b\d+\b/g, "0").match(/\w+/g) ?? [];
 
     /**
      * Returns the length of the longest run of these words that the text has too.
