@@ -197,6 +197,13 @@ impl Subnet {
         }
     }
 
+    /// Notes that the site has deleted a host, and with it what its inventory has told of these ports.
+    pub(crate) fn forget_inventory(&mut self, at: usize) {
+        for port in self.ports.iter_mut().filter(|port| port.at == at) {
+            port.discovered = None;
+        }
+    }
+
     pub(crate) fn swap_adapters(&mut self, indices: [usize; 2]) -> Result<()> {
         let [one, other] = self.unplug(indices)?;
         mem::swap(&mut one.guid, &mut other.guid);

@@ -130,6 +130,7 @@ async fn delete_host(site: &mut Site, at: usize) -> Result<()> {
     if site.hosts[at].disk.is_none() && !site.is_held(at) && Shown::read(site).await?.is_on_offer(at) {
         site.ask_for(at, "force_delete").await?;
         site.world.recovery.deleted_hosts.insert(at);
+        site.world.fabric.subnet.forget_inventory(at);
     } else {
         site.say(&format!("{} is not deleted, since it is not on offer", site.hosts[at].name), "");
     }

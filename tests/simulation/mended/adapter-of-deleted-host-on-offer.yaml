@@ -1,7 +1,4 @@
-title: A host is on offer with the InfiniBand adapter of a host that was deleted and added again
-shows:
-  - check: offer
-    says: ["is on offer, but it has an InfiniBand adapter of another host"]
+title: The judge counts an InfiniBand adapter as that of a host which the site has deleted
 events:
   - rest
   - fabric: {do: swap_adapters, host: 7, other: 6, slot: 1}
