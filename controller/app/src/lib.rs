@@ -10,6 +10,8 @@
 //! sensors                 reads the health of hosts' parts from their BMCs
 //! updates                 offers firmware updates to hosts
 //! bundle_reload           reads the bundles of measured boot again when the site file changes
+//! claim_watch             keeps the findings about overlapping addresses current
+//! deletion_driver         removes VPCs and security groups once no DPU can use them
 //! backup_driver           backs an SQLite database up on a schedule
 //! consoles                opens and records serial consoles
 //! site                    the wiring of all this
@@ -29,6 +31,9 @@
 //! boot                    the iPXE script that a host gets
 //! bmc_identity            whether a BMC is that of the right machine
 //! bmc_keys                which TLS keys of BMCs are trusted
+//! supernics               which versions of the site's secret each SuperNIC may have
+//! machine_ids             derives the ids of machines from their hardware
+//! leaf_certificate        what all certificates that the product signs have in common
 //! dpu_install             renders what is appended to a DPU's bundle
 //! templates               reads and renders the templates of scripts, `bf.cfg` and Kea
 //! infiniband              what the InfiniBand fabric's agent is told and has said
@@ -107,7 +112,7 @@ pub use rule_packs::{Proofs, compare_packs, consequences_in_words};
 pub use site::Site;
 pub use site_file::{SiteFile, SiteFileError, SpecFault, check_hosts, read_security_group};
 pub use state_map::{MapLayout, MapScope, StateCount, StateCounts, StateMap};
-pub use status::{dpu_health, explanation, pending, trouble};
+pub use status::{cordon, dpu_health, explanation, pending, trouble};
 pub use status::{explanation::explanation, lasting_counters::lasting_counters, trouble::Trouble};
 
 /// The released name of [`infiniband`].

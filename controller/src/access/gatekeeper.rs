@@ -180,7 +180,7 @@ impl Gatekeeper {
     }
 
     /// The role that credentials give now.
-    fn role_of(&self, credentials: &Credentials) -> Result<Role, Status> {
+    pub(crate) fn role_of(&self, credentials: &Credentials) -> Result<Role, Status> {
         match (credentials, &self.clients) {
             (Credentials::Token(token), _) => self.use_token(&token.hash).map(|token| Role::of_token(&token)),
             (Credentials::SignIn(sign_in), _) => {
@@ -194,6 +194,11 @@ impl Gatekeeper {
     /// Whether credentials are valid, and their owner may read the whole site.
     pub(crate) fn may_read(&self, credentials: &Credentials) -> bool {
         self.role_of(credentials).is_ok_and(|role| role.has(Permission::Read))
+    }
+
+    /// Returns the verifier of OIDC tokens, if the site has an issuer.
+    pub(crate) fn verifier(&self) -> Option<&Arc<Verifier>> {
+        self.oidc.as_ref()
     }
 
     /// Whether a connection is an operator's: by its certificate or, if clients need none, by its address.

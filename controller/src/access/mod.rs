@@ -35,6 +35,7 @@ mod page_logins;
 mod rate;
 mod refusal;
 mod refused;
+mod secret;
 mod share;
 
 pub(crate) use admission::Admission;
@@ -47,8 +48,9 @@ pub(crate) use issuer::{Issued, Issuer, RenewalRefusal};
 pub(crate) use methods::WATCH_CONFIG;
 #[cfg(test)]
 pub(crate) use methods::permission_for;
-pub(crate) use oidc::{KeyReader, Verifier};
+pub(crate) use oidc::{Attempt, CodeFlow, KeyReader, Verifier};
 pub(crate) use order::Order;
 pub(crate) use page_logins::PageLogins;
 pub(crate) use refusal::refuse;
 pub(crate) use refused::RefusedCertificates;
+pub(crate) use secret::new_secret;

@@ -3,18 +3,19 @@
 //! A client gets a token over gRPC. It is in a link, where histories and proxies can see it, so it works once and
 //! only for a short time: the browser exchanges it for the secret of a session. Both are kept as hashes, in memory,
 //! with the certificate or API token that asked for them, so that they end when that is revoked or expires.
+//!
+//! A person who signs in at the OIDC issuer gets a session at once, which ends at the latest with the issuer's token.
 
 use std::{
     collections::VecDeque,
-    sync::{Mutex, MutexGuard, PoisonError},
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
     time::Duration,
 };
 
 use sha2::{Digest as _, Sha256};
 use types::Timestamp;
-use uuid::Uuid;
 
-use super::credentials::Credentials;
+use super::{credentials::Credentials, oidc::SignIn, secret::new_secret};
 
 /// Limit for tokens and sessions together. A new one beyond it ends the oldest.
 const MAX_LOGINS: usize = 1_000;
@@ -54,6 +55,12 @@ impl PageLogins {
         Some(self.add(true, login.owner, now.after(Self::SESSION_TIME)))
     }
 
+    /// Returns the secret of a new session for somebody who has signed in at the issuer, and how long it lasts.
+    pub(crate) fn begin_signed_in(&self, sign_in: SignIn, now: Timestamp) -> (String, Duration) {
+        let time = sign_in.end.saturating_sub(now.since_epoch()).min(Self::SESSION_TIME);
+        (self.add(true, Credentials::SignIn(Arc::new(sign_in)), now.after(time)), time)
+    }
+
     /// The client that a session belongs to.
     pub(crate) fn owner(&self, secret: &str, now: Timestamp) -> Option<Credentials> {
         let logins = self.current(now);
@@ -61,7 +68,7 @@ impl PageLogins {
     }
 
     fn add(&self, is_session: bool, owner: Credentials, end: Timestamp) -> String {
-        let secret = format!("{}{}", Uuid::new_v4().simple(), Uuid::new_v4().simple());
+        let secret = new_secret();
         let mut logins = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let name = owner.owner();
         let own: Vec<_> =
@@ -92,8 +99,6 @@ fn position(logins: &VecDeque<Login>, secret: &str, is_session: bool) -> Option<
 
 #[cfg(test)]
 mod tests {
-    use std::sync::Arc;
-
     use super::*;
     use crate::listen::{PeerInfo, certificate::Names};
 

@@ -1,4 +1,4 @@
-//! Lines of `sitectl` to copy. The page changes nothing itself.
+//! Lines of `sitectl` to copy.
 
 use maud::{Markup, html};
 

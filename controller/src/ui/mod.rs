@@ -1,15 +1,17 @@
-//! The web page for operators: read-only, rendered here, and complete without its one script.
+//! The web page for operators. It is rendered here, and complete without its one script. Only `actions` changes the site.
 //!
 //! Each page in `pages` is a value that is read from the gRPC handlers and the site in memory. That value is the page's
 //! `.json`; its HTML is a pure function of it. The script asks for the page's own address as a stream of server-sent
 //! events, each of which is the page again.
 
+mod actions;
 mod admission;
 mod arrival;
 mod bmc_readings;
 mod book;
 mod census;
 mod command;
+mod cookie;
 mod driver;
 mod expected;
 mod frame;
@@ -23,8 +25,10 @@ mod pacing;
 mod pages;
 mod parts;
 mod power;
+mod proposal;
 mod route;
 mod runbooks;
+mod sign_in;
 mod sources;
 mod tenant_view;
 mod urgency;
@@ -46,12 +50,14 @@ use tonic::Status;
 use types::printable;
 
 use self::{
+    actions::forms::Forms,
     admission::Visitor,
-    route::{Filters, Route},
+    frame::Frame,
+    route::{ACTION_PATH, Filters, Route, SIGN_IN_PATH},
     view::View,
     viewer::Ui,
 };
-use crate::listen::PeerInfo;
+use crate::{access::CodeFlow, listen::PeerInfo};
 
 pub(crate) use admission::Admission;
 pub(crate) use driver::CountsDriver;
@@ -70,8 +76,16 @@ const HEADERS: [(&str, &str); 5] = [
     ("cache-control", "no-store"),
 ];
 
+/// Who gets into the page, and whether operators can act in it.
+pub(crate) struct Access {
+    pub(crate) admission: Admission,
+    pub(crate) code_flow: Option<CodeFlow>,
+    pub(crate) has_actions: bool,
+}
+
 /// All that is served. Requests need the [`PeerInfo`] of their connection.
-pub(crate) fn router(sources: PageSources, admission: Admission) -> Router {
+pub(crate) fn router(sources: PageSources, access: Access) -> Router {
+    let Access { admission, code_flow, has_actions } = access;
     let file = |kind: &'static str, text: String| get(move || async move { ([(header::CONTENT_TYPE, kind)], text) });
     Router::new()
         .route("/style.css", file("text/css; charset=utf-8", [MAP_STYLE, include_str!("style.css")].concat()))
@@ -79,6 +93,9 @@ pub(crate) fn router(sources: PageSources, admission: Admission) -> Router {
         .route("/icon.svg", file("image/svg+xml", include_str!("icon.svg").to_owned()))
         .route(runbooks::PATH, file("text/html; charset=utf-8", frame::manual_page("Alerts", runbooks::html())))
         .route("/login", get(login))
+        .route(SIGN_IN_PATH, get(sign_in::begin))
+        .route(CodeFlow::RETURN_PATH, get(sign_in::finish))
+        .route(ACTION_PATH, get(actions::open_form).post(actions::take_form))
         .fallback(get(page))
         .layer(map_response(|mut response: Response| async move {
             for (name, value) in HEADERS {
@@ -86,16 +103,17 @@ pub(crate) fn router(sources: PageSources, admission: Admission) -> Router {
             }
             response
         }))
-        .with_state(Arc::new(Ui { sources, admission }))
+        .with_state(Arc::new(Ui { sources, admission, code_flow, forms: has_actions.then(Forms::default) }))
         .merge(book::router())
 }
 
 async fn login(State(ui): State<Arc<Ui>>, uri: Uri) -> Response {
     match ui.admission.login(Filters::of(&uri).get("token")) {
-        Ok(cookie) => {
+        Ok((secret, time)) => {
+            let cookie = cookie::SESSION.set(&secret, time);
             (StatusCode::SEE_OTHER, [(header::LOCATION, "/"), (header::SET_COOKIE, cookie.as_str())]).into_response()
         }
-        Err(refusal) => respond(None, &Route::of(&uri), Err(refusal)),
+        Err(refusal) => ui.refusal("/", &refusal),
     }
 }
 
@@ -110,18 +128,17 @@ async fn page(
     if wants_stream && ui.admission.admit(&visitor).is_ok() {
         return live::stream(ui, visitor, route);
     }
-    // The site's name is for those who may see the site.
-    let site_name = ui.sources.site_name.as_deref().filter(|_| ui.admission.admit(&visitor).is_ok());
-    respond(site_name, &route, ui.view(&visitor, &route).await)
+    let frame = ui.frame(&route.address(), ui.admission.admit(&visitor).is_ok());
+    respond(&frame, &route, ui.view(&visitor, &route).await)
 }
 
-fn respond(site_name: Option<&str>, route: &Route, view: Result<Box<dyn View>, Status>) -> Response {
+fn respond(frame: &Frame<'_>, route: &Route, view: Result<Box<dyn View>, Status>) -> Response {
     let status = view.as_ref().map_or_else(frame::http_status, |_| StatusCode::OK);
     if !route.is_json {
         if let Some(address) = view.as_ref().ok().and_then(|view| view.redirect()) {
             return (StatusCode::SEE_OTHER, [(header::LOCATION, address)]).into_response();
         }
-        return (status, Html(frame::document(site_name, route, view.as_deref()))).into_response();
+        return (status, Html(frame.document(route, view.as_deref()))).into_response();
     }
     let json = view.and_then(|view| view.json().map_err(|error| Status::internal(error.to_string())));
     let json = json.unwrap_or_else(|error| serde_json::json!({ "error": error.message() }).to_string());

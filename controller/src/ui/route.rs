@@ -5,6 +5,12 @@ use std::collections::BTreeMap;
 use axum::http::Uri;
 use tonic::Status;
 
+/// A browser signs in at the OIDC issuer from here.
+pub(super) const SIGN_IN_PATH: &str = "/sign-in";
+
+/// The forms of the actions are shown at this address, and sent to it.
+pub(super) const ACTION_PATH: &str = "/act";
+
 /// The page that a request asks for.
 pub(super) struct Route {
     /// Without the first `/` and without `.json`.
@@ -27,6 +33,11 @@ impl Route {
         Self { path: if path.is_empty() { "fleet" } else { path }.to_owned(), is_json, filters: Filters::of(uri) }
     }
 
+    /// The address of the page for browsers.
+    pub(super) fn address(&self) -> String {
+        self.filters.link(&format!("/{}", self.path), &[])
+    }
+
     /// The address of the same page for programs.
     pub(super) fn json(&self) -> String {
         self.filters.link(&format!("/{}.json", self.path), &[])
@@ -35,7 +46,12 @@ impl Route {
 
 impl Filters {
     pub(super) fn of(uri: &Uri) -> Self {
-        Self(form_urlencoded::parse(uri.query().unwrap_or_default().as_bytes()).into_owned().collect())
+        Self::parse(uri.query().unwrap_or_default().as_bytes())
+    }
+
+    /// Reads a query, or the body of a form, which has the same syntax.
+    pub(super) fn parse(text: &[u8]) -> Self {
+        Self(form_urlencoded::parse(text).into_owned().collect())
     }
 
     /// A filter's value; empty if it is not given.

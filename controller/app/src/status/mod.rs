@@ -1,6 +1,7 @@
 //! Derives from a host's records what people are told about it.
 
 pub(crate) mod conditions;
+pub mod cordon;
 pub(crate) mod cycles;
 pub mod dpu_health;
 pub mod explanation;

@@ -46,7 +46,7 @@ pub use firmware_updates::FirmwareUpdateSettings;
 pub use interlocks::InterlockSettings;
 pub use management_dhcp::{ManagementDhcp, ManagementSubnet};
 pub use notifications::Notifications;
-pub use oidc::Oidc;
+pub use oidc::{Oidc, OidcClient};
 pub use passwords::{has_password, without_passwords};
 pub use replay::ReplayLimits;
 pub use rollout::RolloutSettings;
@@ -81,6 +81,10 @@ pub struct Config {
     /// Address of the web page; none if absent. It has to be a loopback address, unless clients need certificates or
     /// `open` is set.
     pub ui_listen: Option<SocketAddr>,
+    /// Lets operators cordon a host, switch its power, retry it and pass a site's step in the web UI. It needs
+    /// `tls.client_ca`, since without that the UI has no login.
+    #[serde(default)]
+    pub ui_actions: bool,
     /// `sqlite:PATH`, `sqlite::memory:` or `postgres://USER:PASSWORD@HOST/DATABASE`.
     #[serde(default = "default_database")]
     pub database: String,
@@ -207,6 +211,7 @@ impl Default for Config {
             metrics_listen: None,
             unprefixed_metrics: None,
             ui_listen: None,
+            ui_actions: false,
             database_file: None,
             read_replica_file: None,
             read_replica: None,
@@ -335,8 +340,8 @@ impl Config {
         {
             *file = base.join(&*file);
         }
-        if let Some(file) = config.oidc.as_mut().and_then(|oidc| oidc.ca.as_mut()) {
-            *file = base.join(&*file);
+        if let Some(oidc) = &mut config.oidc {
+            oidc.resolve_paths(base);
         }
         let url_in = |file: &PathBuf| {
             let file = base.join(file);

@@ -1,6 +1,6 @@
 //! The table `[oidc]` of the configuration.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use serde::Deserialize;
 
@@ -33,6 +33,45 @@ pub struct Oidc {
     /// Those that bind a caller to the tenant of `tenant_claim`.
     #[serde(default)]
     pub tenants: Vec<String>,
+    /// Lets operators and viewers sign in to the web UI at this issuer; they need `sitectl ui login` if absent.
+    pub ui: Option<OidcClient>,
+}
+
+/// The web UI as a client of the issuer.
+#[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct OidcClient {
+    /// The address at which browsers reach the web UI, such as `https://controller.example.net:1081`. The issuer has to
+    /// allow this address, followed by `/signed-in`, as the client's redirect URI.
+    pub url: String,
+    /// The id under which the issuer knows the web UI.
+    pub client_id: String,
+    /// File with the client's secret; the client is a public one if absent.
+    pub client_secret_file: Option<PathBuf>,
+    /// The scopes that the UI asks for beside `openid`. They have to put `roles_claim` into the ID token.
+    #[serde(default)]
+    pub scopes: Vec<String>,
+}
+
+impl OidcClient {
+    /// Returns the first setting with which nobody could sign in.
+    fn fault(&self) -> Option<&'static str> {
+        let is_origin = url::Url::parse(&self.url).is_ok_and(|url| {
+            let origin = url.origin().ascii_serialization();
+            url.scheme() == "https" && url.as_str().strip_prefix(&origin) == Some("/")
+        });
+        let is_scope = |scope: &String| !scope.is_empty() && scope.bytes().all(|byte| byte.is_ascii_graphic());
+        if !is_origin || !self.url.bytes().all(|byte| byte.is_ascii_graphic()) {
+            Some("oidc.ui.url: needs https://, a host and perhaps a port, and no path")
+        } else if self.client_id.trim().is_empty() {
+            Some("oidc.ui.client_id: is empty")
+        } else if !self.scopes.iter().all(is_scope) {
+            Some("oidc.ui.scopes: each item has to be one word")
+        } else {
+            None
+        }
+    }
 }
 
 fn default_roles_claim() -> String {
@@ -59,6 +98,14 @@ impl Oidc {
         })
     }
 
+    /// Makes its relative paths relative to the directory of the settings.
+    pub(super) fn resolve_paths(&mut self, base: &Path) {
+        let secret = self.ui.as_mut().and_then(|client| client.client_secret_file.as_mut());
+        for file in [self.ca.as_mut(), secret].into_iter().flatten() {
+            *file = base.join(&*file);
+        }
+    }
+
     /// The first setting with which nobody could sign in, or the wrong people.
     pub(super) fn fault(&self) -> Option<String> {
         let groups = Vec::from_iter([&self.operators, &self.viewers, &self.tenants].into_iter().flatten());
@@ -69,6 +116,10 @@ impl Oidc {
             Some("oidc.audience: is empty".to_owned())
         } else if groups.is_empty() || groups.iter().any(|group| group.is_empty()) {
             Some("oidc: needs a group in `operators`, `viewers` or `tenants`, and none may be empty".to_owned())
+        } else if self.ui.is_some() && self.operators.is_empty() && self.viewers.is_empty() {
+            Some("oidc.ui: needs a group in `operators` or `viewers`, since tenants cannot use the web UI".to_owned())
+        } else if let Some(fault) = self.ui.as_ref().and_then(OidcClient::fault) {
+            Some(fault.to_owned())
         } else {
             twice.map(|(_, group)| format!("oidc: the group `{}` is given twice", group.escape_debug()))
         }
@@ -95,6 +146,28 @@ mod tests {
                 fault.map(|_| true),
                 "{issuer} {groups}"
             );
+        }
+    }
+
+    #[test]
+    fn the_web_ui_needs_an_origin_and_somebody_who_may_see_it() {
+        for (role, url, scopes, fault) in [
+            ("viewers", "https://ui.example:1081", "['groups']", None),
+            ("operators", "https://ui.example/", "[]", None),
+            ("tenants", "https://ui.example", "[]", Some("tenants cannot use the web UI")),
+            ("viewers", "http://ui.example", "[]", Some("oidc.ui.url")),
+            ("viewers", "https://ui.example/signed-in", "[]", Some("oidc.ui.url")),
+            ("viewers", "https://me@ui.example", "[]", Some("oidc.ui.url")),
+            ("viewers", "https://ui.example ", "[]", Some("oidc.ui.url")),
+            ("viewers", "https://ui.example", "['email groups']", Some("oidc.ui.scopes")),
+        ] {
+            let text = format!(
+                "[oidc]\nissuer = 'https://id.example'\naudience = 'site'\n{role} = ['a']\n\
+                 [oidc.ui]\nurl = '{url}'\nclient_id = 'ui'\nscopes = {scopes}"
+            );
+            let error = Config::parse("c", &text).err().map(|error| error.to_string());
+            assert_eq!(error.is_some(), fault.is_some(), "{url}: {error:?}");
+            assert!(error.unwrap_or_default().contains(fault.unwrap_or_default()), "{url}");
         }
     }
 }

@@ -5,9 +5,9 @@
 
 use std::time::Duration;
 
+use app::cordon::{SOURCE, report};
 use proto::{
-    forge::{HealthReportApplyMode, HealthReportEntry, RemoveMachineHealthReportRequest},
-    health::{HealthProbeAlert, HealthReport},
+    forge::RemoveMachineHealthReportRequest,
     site::{Alert, HostRef, HostSummary, PutReportRequest, RemoveRackReportRequest},
 };
 use rules::{Prevented, Purpose, RuleSet, Snapshot};
@@ -20,9 +20,6 @@ use crate::{
     failure::Failure,
     output::{Format, clock},
 };
-
-/// All operators use this source, so that one can return a host that another has taken out of service.
-const SOURCE: &str = "cordon";
 
 #[derive(clap::Args)]
 #[group(required = true, multiple = false)]
@@ -60,7 +57,7 @@ impl Cordon {
         let rules = active_rules(&mut controller).await?;
         let request = PutReportRequest {
             subject: id.clone(),
-            health_report_entry: Some(self.report(&rules, controller.why.as_deref())),
+            health_report_entry: Some(report(&rules, controller.why.as_deref(), self.silence)),
             replace: true,
             seconds: self.time.map_or(0, |time| time.as_secs()),
         };
@@ -77,23 +74,6 @@ impl Cordon {
             lines.push(format!("{} keeps its instance of tenant {}", host.name, host.tenant));
         }
         format.answer(&serde_json::json!({"hosts": hosts, "expires_at": stored.expires_at}), |_| lines.join("\n"))
-    }
-
-    /// Builds the report with the names that the site's rules use.
-    fn report(&self, rules: &RuleSet, reason: Option<&str>) -> HealthReportEntry {
-        let name = |purpose| rules.purposes().name_to_raise(purpose).to_owned();
-        let mut classifications = vec![name(Purpose::OutOfService)];
-        if self.silence {
-            classifications.push(name(Purpose::NoPaging));
-        }
-        let alert = HealthProbeAlert {
-            id: name(Purpose::PlannedWork),
-            message: reason.unwrap_or("out of service").to_owned(),
-            classifications,
-            ..Default::default()
-        };
-        let report = HealthReport { source: SOURCE.to_owned(), alerts: vec![alert], ..Default::default() };
-        HealthReportEntry { report: Some(report), mode: HealthReportApplyMode::Merge.into() }
     }
 }
 

@@ -17,7 +17,7 @@ pub(crate) struct SignIn {
     pub(crate) name: String,
     pub(crate) role: Role,
     /// Since 1970.
-    pub(super) end: Duration,
+    pub(crate) end: Duration,
     /// The id of the issuer's key.
     pub(super) key: Option<String>,
 }

@@ -4,10 +4,14 @@
 //! unknown one. While the issuer is away the last keys stay, and certificates and API tokens do not depend on it.
 
 mod claims;
+mod code_flow;
+mod endpoints;
+mod http;
 mod keys;
 mod reader;
 mod verifier;
 
 pub(crate) use claims::SignIn;
+pub(crate) use code_flow::{Attempt, CodeFlow};
 pub(crate) use reader::KeyReader;
 pub(crate) use verifier::Verifier;

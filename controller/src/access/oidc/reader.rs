@@ -1,19 +1,17 @@
-//! The driver `oidc`, which reads the issuer's keys.
+//! The driver `oidc`, which reads the issuer's keys and endpoints.
 
 use std::{sync::Arc, time::Duration};
 
 use anyhow::{Context as _, Result, ensure};
 use app::drivers::{PassError, Schedule, StaticDriver};
 use fleet::config::Oidc;
-use reqwest::{Certificate, Client, redirect::Policy};
+use reqwest::Client;
 use serde_json::Value;
 
-use super::{keys::Keys, verifier::Verifier};
+use super::{endpoints::Endpoints, http, keys::Keys, verifier::Verifier};
 
 /// A key that the issuer has withdrawn is accepted for so long.
 const INTERVAL: Duration = Duration::from_secs(60);
-const TIMEOUT: Duration = Duration::from_secs(10);
-const MAX_BYTES: usize = 1 << 20;
 
 pub(crate) struct KeyReader {
     verifier: Arc<Verifier>,
@@ -24,15 +22,7 @@ impl KeyReader {
     /// # Errors
     /// If the CA cannot be read.
     pub(crate) fn new(verifier: Arc<Verifier>) -> Result<Self> {
-        // This fails if a provider is installed already.
-        rustls::crypto::ring::default_provider().install_default().ok();
-        let mut http = Client::builder().timeout(TIMEOUT).redirect(Policy::none());
-        if let Some(path) = &verifier.settings.ca {
-            http = http.tls_certs_only(Certificate::from_pem_bundle(&types::read_pem(path, 1 << 20)?)?);
-        }
-        // A proxy could change what is not encrypted.
-        let http = if verifier.settings.issuer.starts_with("http://") { http.no_proxy() } else { http };
-        Ok(Self { http: http.build()?, verifier })
+        Ok(Self { http: http::client(&verifier.settings)?, verifier })
     }
 
     /// Whether the issuer gives its keys now.
@@ -48,6 +38,7 @@ impl KeyReader {
             "it calls itself {:.200}: set `oidc.issuer` to that",
             document["issuer"].to_string()
         );
+        self.verifier.endpoints.store(Endpoints::of(&document).map(Arc::new));
         let address = document["jwks_uri"].as_str().filter(|address| Oidc::is_protected(address));
         let keys = Keys::of(&self.get(address.context("it names no `jwks_uri` with https://")?).await?);
         ensure!(!keys.is_empty(), "it has no key for signatures");
@@ -55,14 +46,9 @@ impl KeyReader {
     }
 
     async fn get(&self, address: &str) -> Result<Value> {
-        let mut response = self.http.get(address).send().await?;
-        let mut body = Vec::new();
+        let response = self.http.get(address).send().await?;
         ensure!(response.status().is_success(), "{address} responds with {}", response.status());
-        while let Some(chunk) = response.chunk().await? {
-            body.extend_from_slice(&chunk);
-            ensure!(body.len() <= MAX_BYTES, "{address} has more than {MAX_BYTES} bytes");
-        }
-        serde_json::from_slice(&body).with_context(|| format!("{address} is not JSON"))
+        http::json(response).await
     }
 }
 

@@ -5,6 +5,7 @@ use std::{
     time::{Duration, Instant},
 };
 
+use arc_swap::ArcSwapOption;
 use fleet::config::Oidc;
 use jsonwebtoken::{Validation, decode, decode_header, errors::ErrorKind};
 use serde_json::Value;
@@ -12,7 +13,7 @@ use tokio::sync::{Notify, watch};
 use tonic::Status;
 use types::Timestamp;
 
-use super::{claims::SignIn, keys::Keys};
+use super::{claims::SignIn, endpoints::Endpoints, keys::Keys};
 
 /// How far the issuer's clock may be off.
 const LEEWAY: Duration = Duration::from_secs(60);
@@ -26,13 +27,21 @@ pub(crate) struct Verifier {
     pub(super) settings: Oidc,
     /// `None` until they have been read once. Each reading ends in a notification, also a failed one.
     pub(super) keys: watch::Sender<Option<Arc<Keys>>>,
+    /// They are read with the keys.
+    pub(super) endpoints: ArcSwapOption<Endpoints>,
     pub(super) wanted: Notify,
     wanted_at: Mutex<Option<Instant>>,
 }
 
 impl Verifier {
     pub(crate) fn new(settings: Oidc) -> Self {
-        Self { settings, keys: watch::Sender::new(None), wanted: Notify::new(), wanted_at: Mutex::default() }
+        Self {
+            settings,
+            keys: watch::Sender::new(None),
+            endpoints: ArcSwapOption::empty(),
+            wanted: Notify::new(),
+            wanted_at: Mutex::default(),
+        }
     }
 
     /// Whether a bearer token is a JSON Web Token, and so not an API token.
@@ -41,6 +50,12 @@ impl Verifier {
     }
 
     pub(crate) fn verify(&self, token: &str) -> Result<SignIn, Status> {
+        let (claims, key) = self.claims(token, &self.settings.audience)?;
+        SignIn::of(&self.settings, &claims, key)
+    }
+
+    /// Returns the claims of a valid token for this audience, with the id of the key that has signed it.
+    pub(super) fn claims(&self, token: &str, audience: &str) -> Result<(Value, Option<String>), Status> {
         let invalid = |why: &str| Status::unauthenticated(format!("the token is not valid: {why}"));
         let header = decode_header(token).map_err(|_| invalid("it is not a signed JSON Web Token"))?;
         let keys = self
@@ -51,7 +66,7 @@ impl Verifier {
         let key = keys.get(header.kid.as_deref()).ok_or_else(|| invalid("the issuer does not have its key"))?;
         let mut validation = Validation::new_for_family(key.family());
         validation.set_issuer(&[&self.settings.issuer]);
-        validation.set_audience(&[&self.settings.audience]);
+        validation.set_audience(&[audience]);
         validation.set_required_spec_claims(&["exp", "iss", "aud", "sub"]);
         (validation.validate_nbf, validation.leeway) = (true, LEEWAY.as_secs());
         let verified = decode::<Value>(token, key, &validation).map_err(|error| match error.kind() {
@@ -62,7 +77,7 @@ impl Verifier {
             ErrorKind::MissingRequiredClaim(name) => invalid(&format!("it lacks the claim `{name}`")),
             _ => invalid("its signature is wrong"),
         })?;
-        SignIn::of(&self.settings, &verified.claims, header.kid)
+        Ok((verified.claims, header.kid))
     }
 
     /// Refuses a sign-in whose token has expired since, or whose key the issuer has withdrawn.

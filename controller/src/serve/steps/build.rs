@@ -88,7 +88,7 @@ pub(in crate::serve) async fn build(opened: Opened, development: Option<&Develop
     let site = site.with_settings(OperationSettings::from_config(config, virtual_functions, boot_service));
 
     let gatekeeper = gatekeeper.guarding(site.operations());
-    let page = WebPage::listen(config, &gatekeeper).await?;
+    let page = WebPage::listen(config, &gatekeeper, development.is_some()).await?;
     let workers = workers(config, &site, Arc::clone(&files.firmware), development).await?;
     let parts = DaemonParts {
         bmc_query: workers.reconciler.bmc_query(),

@@ -29,6 +29,9 @@ use crate::ui::{
 const GROUPS: usize = 25;
 const EXAMPLES: usize = 4;
 
+/// The front page shows so many groups.
+const GROUPS_IN_BRIEF: usize = 5;
+
 #[derive(Serialize)]
 pub(super) struct Attention {
     /// In all groups that match, also those on other pages.
@@ -157,6 +160,29 @@ impl View for Attention {
 }
 
 impl Attention {
+    /// Returns the first groups in a line each, for the front page. Emergencies lead, and planned work needs nobody.
+    pub(super) fn in_brief(&self) -> Markup {
+        let mut groups = Vec::from_iter(self.groups.iter().filter(|group| group.urgency != Urgency::Planned));
+        groups.sort_by_key(|group| !group.hosts.iter().any(|host| host.is_in_emergency));
+        html! {
+            @if !groups.is_empty() {
+                section id="needs-a-person" {
+                    h2 { "What needs a person" }
+                    ul.problems {
+                        @for group in groups.iter().take(GROUPS_IN_BRIEF) {
+                            li {
+                                (trouble_badge(group.trouble)) " " (message(&group.reason, 200)) ": "
+                                @for host in group.hosts.iter().take(EXAMPLES) { (host_link(&host.name)) " " }
+                                @if group.count > EXAMPLES as u64 { "and " (group.count - EXAMPLES as u64) " more" }
+                            }
+                        }
+                    }
+                    p { a href="/attention" { "All that needs attention" } }
+                }
+            }
+        }
+    }
+
     fn group(&self, group: &Group, now: Timestamp) -> Markup {
         let row = |host: &TroubledHost| {
             html! {

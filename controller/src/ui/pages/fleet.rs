@@ -9,7 +9,10 @@ use serde::Serialize;
 use tonic::Status;
 use types::Timestamp;
 
-use super::capacity::Capacity;
+use super::{
+    attention::{self, Attention},
+    capacity::Capacity,
+};
 use crate::ui::{
     expected::ExpectedCount,
     parts::{EXPIRES_SOON, badge, bar, clipped, expiry, hosts, pack_link, state_link, table, trouble_title},
@@ -41,6 +44,9 @@ pub(super) struct Fleet {
     expected: ExpectedCount,
     /// `None` for a top state.
     capacity: Option<Capacity>,
+    /// `None` for a top state. Programs read it from its own page.
+    #[serde(skip)]
+    attention: Option<Attention>,
     #[serde(skip)]
     map: Option<Arc<MapLayout>>,
     #[serde(skip)]
@@ -67,6 +73,7 @@ pub(super) async fn load(sources: &PageSources, filters: &Filters) -> Result<Fle
         held_hosts: census.held_hosts,
         expected: census.expected.count(""),
         capacity: if top.is_empty() { Some(Capacity::of(&census)) } else { None },
+        attention: if top.is_empty() { Some(attention::load(sources, Filters::default()).await?) } else { None },
         map: sources.maps.of(active, top).await?,
         at: census.at,
     })
@@ -93,6 +100,7 @@ impl View for Fleet {
         };
         html! {
             div { (self.notices(now)) }
+            div { @if let Some(attention) = &self.attention { (attention.in_brief()) } }
             (self.tiles())
             @if let Some(capacity) = &self.capacity { (capacity.html()) }
             (states)
@@ -147,7 +155,7 @@ impl Fleet {
                 @for trouble in Trouble::ALL {
                     @let number = self.total.troubles.get(&trouble).copied().unwrap_or_default();
                     a class={ "tile " (if number == 0 { "empty" } else { trouble.tone() }) }
-                        href=(attention(trouble, &self.top)) {
+                        href=(hosts_in_trouble(trouble, &self.top)) {
                         strong { (number) } (trouble_title(trouble))
                     }
                 }
@@ -168,7 +176,7 @@ impl Fleet {
             td.number { (bar("used", count.hosts, self.total.hosts, None)) (count.hosts) }
             td {
                 @for (trouble, number) in &count.troubles {
-                    a href=(attention(*trouble, state)) {
+                    a href=(hosts_in_trouble(*trouble, state)) {
                         (badge(trouble.tone(), &format!("{number} {}", trouble.words())))
                     }
                     " "
@@ -178,6 +186,6 @@ impl Fleet {
     }
 }
 
-fn attention(trouble: Trouble, state: &str) -> String {
+fn hosts_in_trouble(trouble: Trouble, state: &str) -> String {
     link("/attention", &[("trouble", trouble.name()), ("state", state)])
 }

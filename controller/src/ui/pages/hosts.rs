@@ -1,4 +1,4 @@
-//! The list of hosts, by state, selector, rack and tenant.
+//! The list of hosts, by state, alert, selector, rack and tenant.
 
 use std::collections::BTreeSet;
 
@@ -63,6 +63,7 @@ pub(super) async fn load(sources: &PageSources, route: &Route) -> Result<List<Li
     let order = Order::of(&filters, COLUMNS)?;
     let request = ListHostsRequest {
         state_prefix: filters.get("state").to_owned(),
+        alert: filters.get("alert").to_owned(),
         selector: filters.get("selector").to_owned(),
         tenant: filters.get("tenant").to_owned(),
         ..Default::default()
@@ -128,6 +129,7 @@ impl Row for ListedHost {
         heads: &["Host", "State", "Entered", "Type", "GPUs", "Power", "Rack", "Tenant", "DPUs ready", "Reason"],
         fields: &[
             ("state", "State", "a state or a group"),
+            ("alert", "Alert", "Leak"),
             ("selector", "Selector", "name=host-1 or rack=r7"),
             ("rack", "Rack", ""),
             ("tenant", "Tenant", ""),

@@ -37,15 +37,18 @@ use super::{
     view::{Json, View},
 };
 
-/// Reads the page that a route names. A new page also needs its entry in the menu.
-pub(super) async fn load(sources: &PageSources, route: &Route) -> Result<Box<dyn View>, Status> {
+/// Reads the page that a route names. A new page also needs its entry in the menu. A visitor who `may_act` gets links
+/// to a host's actions.
+pub(super) async fn load(sources: &PageSources, route: &Route, may_act: bool) -> Result<Box<dyn View>, Status> {
     let (filters, shown) = (route.filters.clone(), route.filters.get("show"));
     let view: Box<dyn View> = match route.path.split_once('/').unwrap_or((&route.path, "")) {
         ("fleet", "") => Box::new(fleet::load(sources, &filters).await?),
         ("attention", "") => Box::new(attention::load(sources, filters).await?),
-        ("hosts", "") if !filters.get("name").is_empty() => Box::new(host::load(sources, filters.get("name")).await?),
+        ("hosts", "") if !filters.get("name").is_empty() => {
+            Box::new(host::load(sources, filters.get("name"), may_act).await?)
+        }
         ("hosts", "") => Box::new(hosts::load(sources, route).await?),
-        ("hosts", name) => Box::new(host::load(sources, name).await?),
+        ("hosts", name) => Box::new(host::load(sources, name, may_act).await?),
         ("search", "") => Box::new(search::load(sources, filters.get("query")).await?),
         ("rules", "") => Box::new(rules::load(sources).await?),
         ("rules", "source") => Box::new(source::load(sources, &filters).await?),

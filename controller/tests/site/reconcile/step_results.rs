@@ -113,6 +113,23 @@ async fn a_host_with_a_former_tenants_disks_stays_after_a_refusal() {
 }
 
 #[tokio::test]
+async fn a_pass_that_was_decided_in_an_earlier_stay_erases_nothing() {
+    let site = released_under(own_rules(ARCHIVE)).await;
+    let operations = site.app.operations();
+    let record = site.record(1).await;
+    let steps = operations.passable_steps(&record);
+    assert_eq!(steps.len(), 1);
+    assert_eq!((steps[0].name.as_str(), steps[0].erases.as_deref()), ("archive", Some("the disks of tenant-a")));
+
+    let caller = Caller::new(Role::Operator, None);
+    let pass = site::PassStepRequest { host: "host-1".into(), step: "archive".into(), erase: true };
+    let refusal = operations.pass_step_as_seen(&caller, &pass, Some("V1-T1".parse().unwrap())).await.unwrap_err();
+    assert!(refusal.to_string().contains("has moved since"), "{refusal}");
+    operations.pass_step_as_seen(&caller, &pass, Some(record.life.version)).await.unwrap();
+    assert_eq!(operations.passable_steps(&site.record(1).await), []);
+}
+
+#[tokio::test]
 async fn a_retry_does_not_pass_a_step_whose_limit_ran_out_while_it_was_refused() {
     let site = released_under(own_rules(&ARCHIVE.replace(".sla(hours(1))", ".sla(hours(1)).passes_at_limit()"))).await;
     refuse(&site, "legal hold").await.unwrap();

@@ -9,6 +9,7 @@ mod desk;
 mod findings;
 mod guarded;
 mod history;
+mod issuer;
 mod managed;
 mod messages;
 mod nico_agent;
@@ -42,6 +43,7 @@ pub(crate) use desk::{Desk, Ended, sitectl};
 pub(crate) use findings::{DAMAGED, repair_finding};
 pub(crate) use guarded::{Guarded, ISSUER, Pair, Signer, now, write_tls};
 pub(crate) use history::record_as_run_before;
+pub(crate) use issuer::OidcIssuer;
 pub(crate) use managed::{ManagedSite, Running, bmc_at, settings, vendor_at};
 pub(crate) use messages::{
     acknowledgement, alert, allocation, allocation_without_dpus, for_virtual, healthy, instance_config, interface,

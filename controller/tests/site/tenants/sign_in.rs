@@ -1,37 +1,15 @@
 //! Sign-in with the tokens of a real OIDC issuer.
 
-use std::{net::SocketAddr, process::Command};
-
 use data_encoding::BASE64URL_NOPAD;
 use serde_json::{Value, json};
-use testbed::{
-    Process,
-    real::{Part, oidc_packages, require},
-};
+use testbed::real::{Part, require};
 
 use super::{Client, Market, each};
-use crate::support::{Database, eventually};
+use crate::support::{Database, OidcIssuer, eventually};
 
 const AUDIENCE: &str = "urn:rackgate";
 
-struct Issuer {
-    address: SocketAddr,
-    process: Process,
-    _dir: tempfile::TempDir,
-}
-
-impl Issuer {
-    /// `key` is `rsa` or `ec`.
-    async fn start(address: SocketAddr, key: &str) -> Self {
-        let (mut command, dir) = (Command::new("node"), tempfile::tempdir().unwrap());
-        command.arg(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/site/tenants/issuer.mjs")).arg(oidc_packages());
-        command.args([&address.port().to_string(), key]);
-        let mut process = Process::new("issuer", command, dir.path().join("log"));
-        process.start().unwrap();
-        eventually("the issuer to listen", async || process.log().contains("listening")).await;
-        Self { address, process, _dir: dir }
-    }
-
+impl OidcIssuer {
     /// A client like another, but with a token of this issuer.
     async fn sign_in(&self, like: &Client, name: &str, audience: &str) -> Client {
         let request = like.http.post(format!("http://{}/token", self.address)).basic_auth(name, Some(name));
@@ -51,7 +29,7 @@ async fn status(client: &Client) -> u16 {
 async fn needs_oidc_claims_give_role_and_tenant_through_an_outage_and_new_keys() {
     require(&[Part::Oidc]);
     let address = testbed::reserved_address().unwrap();
-    let mut issuer = Issuer::start(address, "rsa").await;
+    let mut issuer = OidcIssuer::start(address, "rsa", None).await;
     let settings = format!(
         "[oidc]\nissuer = 'http://{address}'\naudience = '{AUDIENCE}'\noperators = ['site-operators']\ntenants = ['customers']"
     );
@@ -79,7 +57,8 @@ async fn needs_oidc_claims_give_role_and_tenant_through_an_outage_and_new_keys()
     }
 
     // A token of another issuer has the keys read again, which fails.
-    let stranger = Issuer::start(testbed::reserved_address().unwrap(), "ec").await.sign_in(acme, "ada", AUDIENCE).await;
+    let stranger =
+        OidcIssuer::start(testbed::reserved_address().unwrap(), "ec", None).await.sign_in(acme, "ada", AUDIENCE).await;
     issuer.process.kill();
     eventually("the driver to fail", async || {
         assert_eq!(status(&stranger).await, 401);
@@ -88,7 +67,7 @@ async fn needs_oidc_claims_give_role_and_tenant_through_an_outage_and_new_keys()
     .await;
     assert_eq!([status(&bob).await, status(acme).await, status(operator).await], [200; 3]);
 
-    let renewed = Issuer::start(address, "ec").await;
+    let renewed = OidcIssuer::start(address, "ec", None).await;
     let bob_again = renewed.sign_in(acme, "bob", AUDIENCE).await;
     eventually("the new key to be read", async || status(&bob_again).await == 200).await;
     assert_eq!(status(&bob).await, 401);

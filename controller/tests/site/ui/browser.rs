@@ -36,6 +36,8 @@ impl Browser {
             "--window-size=1440,1000",
         ];
         let wanted = json!({
+            // The tests' servers have certificates of their own CA.
+            "acceptInsecureCerts": true,
             "goog:chromeOptions": {"args": args},
             "goog:loggingPrefs": {"browser": "WARNING"},
             // A click can return before the next page is there.

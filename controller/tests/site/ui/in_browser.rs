@@ -86,7 +86,7 @@ async fn needs_chromium_small_sites_are_shown_and_stay_live() {
     browser.operate("input[name=selector]", Some("name=host-3\n")).await;
     browser.shows("tbody tr:only-child", "host-3").await;
     let seen = browser.run("return [location.search, document.getElementById('live').textContent]").await;
-    assert_eq!(seen, json!(["?state=Ready&selector=name%3Dhost-3", ""]));
+    assert_eq!(seen, json!(["?state=Ready&alert=&selector=name%3Dhost-3", ""]));
 
     browser.devtools("Emulation.setScriptExecutionDisabled", json!({"value": false})).await;
     browser.open(&reader.page).await;

@@ -1,5 +1,6 @@
 //! The web page: what it says, who may see it, and how it does in a real browser. Also the same map in `sitectl`.
 
+mod actions;
 mod admission;
 mod arrivals;
 mod browser;
@@ -8,6 +9,7 @@ mod in_browser;
 mod on_call;
 mod pages;
 mod search;
+mod sign_in;
 
 use std::fs;
 

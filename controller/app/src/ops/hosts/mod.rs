@@ -17,6 +17,6 @@ mod quarantine;
 pub(super) mod request;
 mod request_refusal;
 mod search;
-mod steps;
+pub(super) mod steps;
 mod update;
 pub(super) mod work;

@@ -4,7 +4,7 @@
 //! their guards.
 
 use fleet::{ActionStatus, HostRecord, Outcome, WorkOrder};
-use proto::site;
+use proto::{ConfigVersion, site};
 use rules::{BEFORE_WIPE, Impact, RuleSet, Snapshot, StepStatus};
 use store::{Author, Tx};
 use types::Timestamp;
@@ -22,9 +22,50 @@ use crate::{
     },
 };
 
+/// A step that an operator can pass on a host.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct PassableStep {
+    /// The step's name.
+    pub name: String,
+    /// Says in words which disks are erased after it. It is `None` unless the step comes before the wipe.
+    pub erases: Option<String>,
+}
+
 impl Operations {
+    /// Returns the steps at which a host waits, and those whose removal holds its wipe.
+    #[must_use]
+    pub fn passable_steps(&self, record: &HostRecord) -> Vec<PassableStep> {
+        let rules = self.queries.rules().of(record);
+        let snapshot = self.queries.snapshot(record, Timestamp::now());
+        let step = |name: &str, erases: bool| PassableStep {
+            name: name.to_owned(),
+            erases: erases.then(|| whose_disks(&snapshot)),
+        };
+        let lost = KeptDisks::lost_steps(record, &rules, &snapshot);
+        let mut steps = Vec::from_iter(lost.iter().map(|name| step(name, true)));
+        for status in rules.step_statuses(&snapshot) {
+            let is_settled = lost.iter().chain(&snapshot.host.passed_steps).any(|name| name == status.name);
+            if status.is_waiting && !is_settled {
+                steps.push(step(status.name, status.place == BEFORE_WIPE));
+            }
+        }
+        steps
+    }
+
     /// Lets a host go on from a step at which it waits, or whose removal holds its wipe.
     pub async fn pass_step(&self, caller: &Caller, request: &site::PassStepRequest) -> Result<(), OpError> {
+        self.pass_step_as_seen(caller, request, None).await
+    }
+
+    /// Works like [`Self::pass_step`]. With the version of the state in which the caller has `seen` the host, it refuses a
+    /// host that has moved since, which may wait at the same step with another tenant's disks.
+    pub async fn pass_step_as_seen(
+        &self,
+        caller: &Caller,
+        request: &site::PassStepRequest,
+        seen: Option<ConfigVersion>,
+    ) -> Result<(), OpError> {
         caller.require(Permission::Operate)?;
         let now = Timestamp::now();
         let mut tx = self.begin(caller).await?;
@@ -34,6 +75,9 @@ impl Operations {
         let snapshot = self.queries.snapshot(&record, now);
         let name = request.step.trim();
         let refused = |why: String| OpError::FailedPrecondition(format!("{} {why}", host.name));
+        if seen.is_some_and(|seen| seen != record.life.version) {
+            return Err(refused(format!("has moved since you looked, and is now in {}", record.life.state)));
+        }
 
         let statuses = rules.step_statuses(&snapshot);
         let lost = KeptDisks::lost_steps(&record, &rules, &snapshot);

@@ -1,7 +1,7 @@
 //! The commands that an operator may want for a host.
 
 use app::{
-    Trouble,
+    Trouble, cordon,
     facts::AGENT_SOURCE,
     trouble::{is_in_danger, is_in_emergency},
 };
@@ -14,9 +14,6 @@ use crate::ui::command::Command;
 
 /// A page shows at most so many suggestions.
 const MAX_SUGGESTIONS: usize = 8;
-
-/// `sitectl host cordon` stores a health report with this source.
-const CORDON_SOURCE: &str = "cordon";
 
 /// Returns the commands that the host's situation suggests.
 pub(super) fn suggestions(record: &HostRecord, host: &HostSummary, detail: &HostDetail) -> Vec<Markup> {
@@ -64,7 +61,7 @@ fn in_danger(record: &HostRecord) -> Vec<Markup> {
     let is_turned_off = app::power::is_off(record);
     let mut all = if is_turned_off { Vec::new() } else { vec![power_off] };
     let reports = record.health.get(&record.host.id).map(Vec::as_slice).unwrap_or_default();
-    if !removable_sources(reports).any(|source| source == CORDON_SOURCE) {
+    if !removable_sources(reports).any(|source| source == cordon::SOURCE) {
         all.push(of_host("host cordon").html("Take it out of service"));
     }
     all.push(of_host("host sensors").html("See what its sensors say"));
@@ -82,7 +79,7 @@ fn report_removals(record: &HostRecord) -> Vec<Markup> {
     let mut all = Vec::new();
     for source in removable_sources(reports_on(&host.id)) {
         all.push(match source {
-            CORDON_SOURCE => Command::new("host uncordon").argument(&host.name).html("Return it to service"),
+            cordon::SOURCE => Command::new("host uncordon").argument(&host.name).html("Return it to service"),
             _ => delete(&host.name, source),
         });
     }
@@ -92,7 +89,7 @@ fn report_removals(record: &HostRecord) -> Vec<Markup> {
     let rack = host.rack.as_deref().unwrap_or_default();
     for source in removable_sources(&record.rack_health) {
         all.push(match source {
-            CORDON_SOURCE => Command::new("host uncordon").option("rack", rack).html("Return its rack to service"),
+            cordon::SOURCE => Command::new("host uncordon").option("rack", rack).html("Return its rack to service"),
             _ => delete(&format!("rack/{rack}"), source),
         });
     }

@@ -33,6 +33,7 @@ use crate::{
             ago, badge, clipped, instance_link, message, pack_link, rack_link, seconds, state_link, tenant_link,
             trouble_badge,
         },
+        proposal::Action,
         route::link,
         sources::PageSources,
         urgency::{is_planned, planned_badge},
@@ -82,9 +83,12 @@ pub(super) struct HostPage {
     validation: Option<proto::site::ValidationRun>,
     #[serde(skip)]
     suggestions: Vec<Markup>,
+    /// It is empty for a visitor who cannot act.
+    #[serde(skip)]
+    actions: Vec<Action>,
 }
 
-pub(super) async fn load(sources: &PageSources, name: &str) -> Result<HostPage, Status> {
+pub(super) async fn load(sources: &PageSources, name: &str, may_act: bool) -> Result<HostPage, Status> {
     let cache = sources.view().await?;
     let record = match cache.find_machine(name) {
         Some(record) => record,
@@ -126,7 +130,12 @@ pub(super) async fn load(sources: &PageSources, name: &str) -> Result<HostPage, 
         Some(query) => sources.bmc_readings.of(query, &record).await,
         None => None,
     };
+    let mut offered = Vec::new();
+    if may_act {
+        offered = Action::offered(&record, &summary, sources.site.ops().passable_steps(&record));
+    }
     Ok(HostPage {
+        actions: offered,
         verdict: verdict(&explanation, &summary),
         trouble,
         planned: is_planned(&summary, &record, &rules),
@@ -196,6 +205,9 @@ impl View for HostPage {
                 @if self.planned { (planned_badge()) " " }
                 @for trouble in Trouble::all_of(&self.summary) { (trouble_badge(trouble)) " " }
                 (message(&self.verdict, self.verdict.len()))
+            }
+            @if !self.actions.is_empty() {
+                div.actions { @for action in &self.actions { (action.link(&self.summary.name)) } }
             }
             div.columns {
                 @if !problems.is_empty() {
