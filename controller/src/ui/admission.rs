@@ -85,9 +85,10 @@ impl Admission {
                 if visitor.credentials(logins).any(|credentials| gatekeeper.may_read(&credentials)) {
                     return Ok(());
                 }
-                Err(Status::unauthenticated(
-                    "This page needs the certificate of an operator or viewer in the browser, or a login.",
-                ))
+                let cause = if visitor.session.is_some() { "Your session has ended. " } else { "" };
+                Err(Status::unauthenticated(format!(
+                    "{cause}This page needs the certificate of an operator or viewer in the browser, or a login."
+                )))
             }
         }
     }

@@ -26,7 +26,8 @@ pub(super) async fn begin(State(ui): State<Arc<Ui>>, uri: Uri) -> Response {
     let filters = Filters::of(&uri);
     let page = own_page(filters.get("to"));
     let attempt = Attempt::new();
-    match flow_of(&ui).and_then(|flow| flow.begin(&attempt).map_err(as_failed_sign_in)) {
+    let issuer = async { flow_of(&ui)?.begin(&attempt).await.map_err(as_failed_sign_in) };
+    match issuer.await {
         Ok(issuer) => {
             let kept = format!("{}.{}", attempt.secret(), BASE64URL_NOPAD.encode(page.as_bytes()));
             let cookie = cookie::SIGN_IN.set(&kept, ATTEMPT_TIME);

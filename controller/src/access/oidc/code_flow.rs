@@ -89,7 +89,13 @@ impl CodeFlow {
     }
 
     /// Returns the issuer's address at which a browser signs in.
-    pub(crate) fn begin(&self, attempt: &Attempt) -> Result<Url, Status> {
+    pub(crate) async fn begin(&self, attempt: &Attempt) -> Result<Url, Status> {
+        // The issuer may be back from an outage that began before the controller's start.
+        if self.endpoints().is_err()
+            && let Some(reading) = self.verifier.new_reading()
+        {
+            reading.await;
+        }
         let mut scopes = vec!["openid"];
         scopes.extend(self.client.scopes.iter().map(String::as_str).filter(|scope| *scope != "openid"));
         let mut address = self.endpoints()?.authorization.clone();

@@ -92,6 +92,11 @@ impl Verifier {
         if self.has_key(decode_header(token).ok()?.kid.as_deref()) {
             return None;
         }
+        self.new_reading()
+    }
+
+    /// Has the issuer asked again, unless it just was, and returns the wait for its answer.
+    pub(super) fn new_reading(&self) -> Option<impl Future<Output = ()> + use<>> {
         let mut read = self.keys.subscribe();
         let mut wanted_at = self.wanted_at.lock().unwrap_or_else(PoisonError::into_inner);
         if wanted_at.is_none_or(|at| at.elapsed() >= READING_PAUSE) {

@@ -11,7 +11,7 @@ use crate::{
     api::site_status,
     ui::{
         admission::Operator,
-        proposal::{Action, Proposal, find_host},
+        proposal::{Action, Consent, Proposal, find_host},
         sources::PageSources,
     },
 };
@@ -55,17 +55,24 @@ pub(super) async fn carry_out(
         Action::Power(operation) => {
             // The operator has agreed to interrupt the instance that the proposal names, and no other.
             let approved = if shown.instance.is_some() { "true" } else { "false" };
-            let arguments = [("operation", operation.name()), ("immediate", "true"), ("approved", approved)];
+            let mut arguments = vec![("operation", operation.name()), ("immediate", "true"), ("approved", approved)];
+            if shown.consent == Some(Consent::RiskDamage) {
+                arguments.push(("risk_damage", "true"));
+            }
             request(ops, operator, reason, planned(shown, &record, "maintenance", &arguments)).await?;
-            Ok(format!("`{}` is requested for {name}. Its page shows when that is done.", operation.name()))
+            Ok(format!(
+                "`{}` is requested for {name}. Its page shows when that is done. If its BMC does not answer, the site keeps \
+                 trying until `sitectl host power {name} --withdraw`.",
+                operation.name()
+            ))
         }
         Action::Retry => {
             request(ops, operator, reason, planned(shown, &record, "retry", &[])).await?;
             Ok(format!("A retry is requested for {name}."))
         }
         Action::PassStep(step) => {
-            let pass =
-                PassStepRequest { host: shown.host.to_string(), step: step.clone(), erase: shown.harm.is_some() };
+            let erase = shown.consent == Some(Consent::EraseDisks);
+            let pass = PassStepRequest { host: shown.host.to_string(), step: step.clone(), erase };
             let caller = operator.caller("PassStep", reason);
             ops.pass_step_as_seen(&caller, &pass, Some(record.life.version)).await.map_err(site_status)?;
             Ok(format!("{name} has passed `{step}`."))

@@ -2,7 +2,7 @@
 
 use std::{
     collections::VecDeque,
-    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    sync::{Arc, Mutex, MutexGuard, PoisonError, atomic::AtomicBool},
     time::Duration,
 };
 
@@ -27,6 +27,8 @@ pub(super) struct Form {
     pub(super) operator: String,
     end: Timestamp,
     pub(super) proposal: Proposal,
+    /// Its second step has been shown, so an agreement counts.
+    pub(super) has_asked: AtomicBool,
     /// It is set once the form has been carried out or refused, and says that in words.
     pub(super) result: OnceCell<Result<String, Status>>,
 }
@@ -40,6 +42,7 @@ impl Forms {
             operator: operator.to_owned(),
             end: now.after(FORM_TIME),
             proposal,
+            has_asked: AtomicBool::new(false),
             result: OnceCell::new(),
         });
         let mut forms = self.current(now);

@@ -18,6 +18,7 @@ pub(super) fn first_step(secret: &str, form: &Form, fault: Option<&str>) -> Mark
         section {
             p { (proposal.action.effect()) }
             @if let Some(harm) = &proposal.harm { p.notice.late { (harm) } }
+            (delay(proposal))
             form.action method="post" action=(target(proposal)) {
                 input type="hidden" name="form" value=(secret);
                 label { span { "Reason" } input name="reason" required maxlength=(super::MAX_REASON_CHARS) autofocus; }
@@ -35,6 +36,7 @@ pub(super) fn second_step(secret: &str, form: &Form, harm: &str, reason: &str) -
     html! {
         section {
             p.notice.bad { (harm) }
+            (delay(proposal))
             p { "Nothing has changed yet. Your reason: " (reason) }
             form.action method="post" action=(target(proposal)) {
                 input type="hidden" name="form" value=(secret);
@@ -47,14 +49,20 @@ pub(super) fn second_step(secret: &str, form: &Form, harm: &str, reason: &str) -
     }
 }
 
-pub(super) fn result(proposal: &Proposal, result: &Result<String, Status>) -> Markup {
+pub(super) fn result(proposal: &Proposal, result: &Result<String, Status>, is_repeat: bool) -> Markup {
     html! {
+        @if is_repeat { p { "This form was sent before, and has done nothing now. This was the answer then:" } }
+        @if result.is_ok() { (delay(proposal)) }
         @match result {
             Ok(done) => { p.notice.used id="result" { (message(done, done.len())) } }
             Err(refusal) => { p.notice.bad id="result" { "Refused: " (message(refusal.message(), 2_000)) } }
         }
         p { (way_back(proposal, &format!("Back to {}", proposal.name))) }
     }
+}
+
+fn delay(proposal: &Proposal) -> Markup {
+    html! { @if let Some(why) = proposal.delay { p.notice.bad { (message(why, why.len())) } } }
 }
 
 /// The address names the host, so that an operator whose session has ended comes back to it after a sign-in.

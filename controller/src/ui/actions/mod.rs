@@ -21,7 +21,10 @@ mod carry_out;
 pub(super) mod forms;
 mod html;
 
-use std::{sync::Arc, time::Duration};
+use std::{
+    sync::{Arc, atomic::Ordering},
+    time::Duration,
+};
 
 use axum::{
     Extension,
@@ -104,15 +107,18 @@ async fn taken(ui: &Arc<Ui>, visitor: &Visitor, headers: &HeaderMap, body: Body)
         Status::permission_denied("This form has expired, or is not yours, so it has not acted now. Open it again.")
     })?;
     let reason = types::one_line(fields.get("reason"));
-    if form.result.get().is_none() {
+    let is_repeat = form.result.initialized();
+    if !is_repeat {
         if reason.is_empty() || reason.chars().count() > MAX_REASON_CHARS {
             let fault = format!("Give a reason, of at most {MAX_REASON_CHARS} characters.");
             let content = html::first_step(secret, &form, Some(&fault));
             return Ok(Answer::new(StatusCode::BAD_REQUEST, &form.proposal, content));
         }
+        let has_agreed = form.has_asked.load(Ordering::Relaxed) && fields.get("agreed") == "true";
         if let Some(harm) = &form.proposal.harm
-            && fields.get("agreed") != "true"
+            && !has_agreed
         {
+            form.has_asked.store(true, Ordering::Relaxed);
             return Ok(Answer::new(StatusCode::OK, &form.proposal, html::second_step(secret, &form, harm, &reason)));
         }
     }
@@ -122,7 +128,7 @@ async fn taken(ui: &Arc<Ui>, visitor: &Visitor, headers: &HeaderMap, body: Body)
         Err(refusal) if [Code::FailedPrecondition, Code::Aborted].contains(&refusal.code()) => StatusCode::CONFLICT,
         Err(refusal) => http_status(refusal),
     };
-    Ok(Answer::new(status, &form.proposal, html::result(&form.proposal, &result)))
+    Ok(Answer::new(status, &form.proposal, html::result(&form.proposal, &result, is_repeat)))
 }
 
 async fn read_fields(body: Body) -> Result<Filters, Status> {

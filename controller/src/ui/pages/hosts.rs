@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use app::{Trouble, trouble::is_in_emergency};
-use fleet::{HostRecord, SiteCache, hardware::HardwareSummary};
+use fleet::{HostRecord, SiteCache};
 use maud::{Markup, html};
 use proto::site::{HostSummary, ListHostsRequest};
 use rules::Purpose;
@@ -30,7 +30,7 @@ const COLUMNS: Columns = &["name", "state", "entered", "rack", "tenant", "type"]
 
 #[derive(Serialize)]
 pub(super) struct ListedHost {
-    #[serde(flatten, serialize_with = "without_power")]
+    #[serde(flatten, serialize_with = "without_own_keys")]
     host: HostSummary,
     /// This is `None` until the host has reported an inventory.
     gpus: Option<u32>,
@@ -40,11 +40,12 @@ pub(super) struct ListedHost {
     is_planned: bool,
 }
 
-/// The page has a key `power` of its own.
-fn without_power<S: serde::Serializer>(host: &HostSummary, serializer: S) -> Result<S::Ok, S::Error> {
+/// The page has the keys `power` and `gpus` of its own.
+fn without_own_keys<S: serde::Serializer>(host: &HostSummary, serializer: S) -> Result<S::Ok, S::Error> {
     let mut fields = serde_json::to_value(host).map_err(serde::ser::Error::custom)?;
     if let Some(fields) = fields.as_object_mut() {
         fields.remove("power");
+        fields.remove("gpus");
     }
     fields.serialize(serializer)
 }
@@ -83,7 +84,7 @@ pub(super) async fn load(sources: &PageSources, route: &Route) -> Result<List<Li
             renew_power(sources, &record);
         }
         rows.push(ListedHost {
-            gpus: HardwareSummary::gpus_of(&record),
+            gpus: host.gpus,
             power: Power::of(&record, sources.bmc_readings.last(&record.host.id).as_ref(), Timestamp::now()),
             is_planned: is_planned(&host, &record, &sources.packs.rules().of(&record)),
             host,

@@ -278,7 +278,12 @@ async fn sitectl_manages_and_uses_tokens_and_a_backup_revives_none() {
         ("wrong", "host list --token-file token", 0, "host-1"),
         ("", "token list", 0, " ago"),
         // The site needs no certificates.
-        (secret, "host label host-1 a=b", 1, "a viewer may not call /site.Site/LabelHost\n"),
+        (
+            secret,
+            "host label host-1 a=b",
+            1,
+            "a viewer may not call /site.Site/LabelHost: it only reads, so ask an operator\n",
+        ),
         ("wrong", "host list", 1, "the token is not valid"),
         ("", "host list --token-file empty", 2, "must hold a token"),
         ("", "host list --token-file missing", 2, "cannot read the file of --token-file"),

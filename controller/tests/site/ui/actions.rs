@@ -118,7 +118,7 @@ async fn a_power_off_names_its_tenant_needs_a_second_step_and_acts_once() {
     assert!(site.get(&site.operator, "hosts/host-1").await.1.contains("/act?host=host-1&amp;do=power_off"));
     let form = site.open("power_off").await;
     site.send(format!("{form}&reason=+&agreed=true"), 400, "Give a reason").await;
-    site.send(format!("{form}&reason=%3Cb%3E"), 200, "Your reason: &lt;b&gt;").await;
+    site.send(format!("{form}&reason=%3Cb%3E&agreed=true"), 200, "Your reason: &lt;b&gt;").await;
     site.send(format!("{form}&reason=wet"), 200, "of the tenant acme at once").await;
     assert_eq!((site.acts("wet").await.len(), site.bmc.is_off()), (0, false));
 
@@ -126,7 +126,7 @@ async fn a_power_off_names_its_tenant_needs_a_second_step_and_acts_once() {
     tokio::join!(agree(), agree());
     eventually("the host to be off", async || site.bmc.is_off()).await;
     site.must("host power host-1 on --force --reason dry").await;
-    agree().await;
+    site.send(format!("{form}&reason=wet&agreed=true"), 200, "has done nothing now").await;
     let acts = site.acts("wet").await;
     assert_eq!((acts.len(), site.bmc.is_off()), (1, false), "{acts:?}");
     assert_eq!(acts[0]["author"], site.acts("dry").await[0]["author"]);
@@ -138,7 +138,7 @@ async fn a_form_that_is_out_of_date_does_nothing() {
     let site = OnCallSite::with_actions().await;
     let for_free_host = site.open("power_off").await;
     site.rent().await;
-    site.send(format!("{for_free_host}&reason=late&agreed=true"), 409, "has changed since").await;
+    site.send(format!("{for_free_host}&reason=late"), 409, "has changed since").await;
 
     site.send(format!("{}&reason=fan", site.open("cordon").await), 200, "host-1 is out of service").await;
     assert!(site.get(&site.operator, "hosts?alert=maintenance").await.1.contains("host-1"));
@@ -148,13 +148,23 @@ async fn a_form_that_is_out_of_date_does_nothing() {
     site.send(format!("{for_first_cordon}&reason=late"), 409, "has changed since").await;
 
     let before_power_off = site.open("power_on").await;
+    site.send(format!("{before_power_off}&reason=late"), 200, "This can start").await;
     site.must("host power host-1 off --force --reason open-chassis").await;
     site.send(format!("{before_power_off}&reason=late&agreed=true"), 409, "has changed since").await;
     assert_eq!((site.acts("late").await.len(), site.bmc.is_off()), (0, true));
 
     site.send(format!("{}&reason=done", site.open("uncordon").await), 200, "host-1").await;
-    site.send(format!("{}&reason=again", site.open("retry").await), 409, "no recorded failure").await;
     assert_eq!(site.acts("done").await.len(), 1);
+    assert!(!site.get(&site.operator, "hosts/host-1").await.1.contains("do=retry"));
+    let retry = site.open("retry").await;
+    site.send(format!("{retry}&reason=again"), 200, "can restart").await;
+    site.send(format!("{retry}&reason=again&agreed=true"), 409, "no recorded failure").await;
+
+    let before_deletion = site.open("power_on").await;
+    site.send(format!("{before_deletion}&reason=late"), 200, "This can start").await;
+    site.must("instance delete db --yes").await;
+    site.send(format!("{before_deletion}&reason=late&agreed=true"), 409, "has changed since").await;
+    site.send(format!("{}&reason=now", site.open("power_on").await), 200, "acme has deleted its instance").await;
     site.site.daemon.stop().await;
 }
 

@@ -22,6 +22,9 @@ use crate::{
     },
 };
 
+/// The steps at this place hold up an update of a host that its tenant uses.
+const BEFORE_TENANT_UPDATE: &str = "before_tenant_update";
+
 /// A step that an operator can pass on a host.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
@@ -30,24 +33,34 @@ pub struct PassableStep {
     pub name: String,
     /// Says in words which disks are erased after it. It is `None` unless the step comes before the wipe.
     pub erases: Option<String>,
+    /// After it, an update restarts the host under its tenant.
+    pub begins_update: bool,
+    /// A service has refused its order, which a retry gives again.
+    pub is_refused: bool,
 }
 
 impl Operations {
-    /// Returns the steps at which a host waits, and those whose removal holds its wipe.
+    /// Returns the steps at which a host waits, and those whose removal holds its wipe. A host that is off runs none.
     #[must_use]
     pub fn passable_steps(&self, record: &HostRecord) -> Vec<PassableStep> {
+        if record.life.outcome.gate == Outcome::POWER_GATE {
+            return Vec::new();
+        }
         let rules = self.queries.rules().of(record);
         let snapshot = self.queries.snapshot(record, Timestamp::now());
-        let step = |name: &str, erases: bool| PassableStep {
+        let refused_orders = RefusedOrder::standing(record);
+        let step = |name: &str, place: &str, order: Option<&str>| PassableStep {
             name: name.to_owned(),
-            erases: erases.then(|| whose_disks(&snapshot)),
+            erases: (place == BEFORE_WIPE).then(|| whose_disks(&snapshot)),
+            begins_update: place == BEFORE_TENANT_UPDATE,
+            is_refused: order.is_some_and(|order| refused_orders.contains_key(order)),
         };
         let lost = KeptDisks::lost_steps(record, &rules, &snapshot);
-        let mut steps = Vec::from_iter(lost.iter().map(|name| step(name, true)));
+        let mut steps = Vec::from_iter(lost.iter().map(|name| step(name, BEFORE_WIPE, None)));
         for status in rules.step_statuses(&snapshot) {
             let is_settled = lost.iter().chain(&snapshot.host.passed_steps).any(|name| name == status.name);
             if status.is_waiting && !is_settled {
-                steps.push(step(status.name, status.place == BEFORE_WIPE));
+                steps.push(step(status.name, status.place, status.order));
             }
         }
         steps
