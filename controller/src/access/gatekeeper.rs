@@ -117,6 +117,8 @@ impl Gatekeeper {
         }
         if role.has(permission) {
             Ok((role, token))
+        } else if role == Role::Viewer {
+            Err(Status::permission_denied(format!("{role} may not call {path}: it only reads, so ask an operator")))
         } else {
             Err(Status::permission_denied(format!("{role} may not call {path}")))
         }

@@ -15,6 +15,8 @@ async fn dev_has_a_tenant_and_a_stuck_host_and_leaves_nothing_behind() -> Result
     assert!(greeting.contains(&dev.page()), "{greeting}");
     assert_eq!(dev.must("host list -o name")?.lines().count(), 8);
     assert_eq!(dev.must("host list --state Assigned/Ready -o name")?, "host-1\n");
+    let columns = dev.must("host list --selector name=host-3 --columns name,gpus,serial -o csv")?;
+    assert!(columns.to_lowercase().starts_with("host,gpus,serial") && columns.contains("host-3,8,"), "{columns}");
     let withheld =
         async || Ok(Some(dev.must("host list --not-allocatable -o name")?).filter(|names| !names.trim().is_empty()));
     assert_eq!(testbed::until("the failing drive to be found", 120.0, withheld).await?, "host-6\n");

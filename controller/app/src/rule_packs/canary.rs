@@ -148,7 +148,8 @@ impl RulePacks {
                 return Err(CanaryError::Stranded(stranded));
             }
             store_end(&mut tx, &canary.stored, outcome).await?;
-            tx.use_pack(rules.hash(), Timestamp::now()).await?;
+            let message = promotion_message(&canary.stored, author.as_ref());
+            tx.use_pack_because(rules.hash(), &message, Timestamp::now()).await?;
             self.switch(turn, tx, &site, PackChoice { active: rules, canary: None }).await?;
             self.rules.took();
         } else {
@@ -160,6 +161,15 @@ impl RulePacks {
         }
         info!(hash = canary.stored.hash, outcome = outcome.as_str(), "the canary has ended");
         Ok(())
+    }
+}
+
+/// Returns what the history says of a promotion. Without a reason of its own, it has that of the canary.
+fn promotion_message(canary: &StoredCanary, author: Option<&Author>) -> String {
+    match (author.map_or("", |author| author.reason.as_str()), canary.message.as_str()) {
+        ("", "") => "promoted from a canary".to_owned(),
+        ("", of_canary) => format!("promoted from a canary: {of_canary}"),
+        (own, _) => own.to_owned(),
     }
 }
 

@@ -32,6 +32,8 @@ pub(crate) enum Column {
     Alerts,
     Requests,
     Id,
+    Serial,
+    Gpus,
     Reason,
 }
 
@@ -52,6 +54,8 @@ impl Column {
             Self::Alerts => "ALERTS",
             Self::Requests => "REQUESTS",
             Self::Id => "ID",
+            Self::Serial => "SERIAL",
+            Self::Gpus => "GPUS",
             Self::Reason => "REASON",
         }
     }
@@ -84,6 +88,8 @@ impl Column {
             Self::Alerts => host.alerts.join(","),
             Self::Requests => requests(host, |request| request.since.clone()),
             Self::Id => host.machine_id.clone(),
+            Self::Serial => host.serial.clone(),
+            Self::Gpus => host.gpus.map(|count| count.to_string()).unwrap_or_default(),
             Self::Reason => headline(host).to_owned(),
         }
     }

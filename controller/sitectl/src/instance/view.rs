@@ -43,6 +43,8 @@ pub(crate) struct View {
     quarantined: bool,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     protected: bool,
+    /// Each restart installs its image again, or runs its iPXE script.
+    every_boot: bool,
     synced: bool,
     network_synced: bool,
     /// Extension services, as `ID@VERSION`.
@@ -171,6 +173,7 @@ fn nico_state(instance: &Instance) -> String {
 
 impl View {
     pub(crate) fn new(instance: Instance, host: Option<&HostSummary>) -> Self {
+        let every_boot = super::update::installs_at_every_boot(&instance);
         let state = nico_state(&instance);
         let actual_state = state_of(&instance);
         let machine_id = instance.machine_id.unwrap_or_default().id;
@@ -210,6 +213,7 @@ impl View {
             quarantine_waits_for: host.map(|host| host.quarantine_waits_for.clone()).unwrap_or_default(),
             id: instance.id.unwrap_or_default().value,
             protected: instance.metadata.as_ref().is_some_and(is_protected),
+            every_boot,
             name: instance.metadata.unwrap_or_default().name,
             host: host.map(|host| host.name.clone()).unwrap_or_default(),
             host_state: host_state.unwrap_or_default(),
@@ -348,6 +352,7 @@ impl View {
             ("ssh keys", self.of_system("ssh_keys", &names.ssh_keys.join(", "))),
             ("user data sha256", self.of_system("user_data", &names.user_data_sha256)),
             ("still installed", names.installed.as_ref().map(details::installed).unwrap_or_default()),
+            ("every boot", if self.every_boot { "installs its system again" } else { "" }.to_owned()),
             ("named disk", self.disk.clone()),
             ("system disk", self.system_disk.as_ref().map(written).unwrap_or_default()),
             ("pending updates", self.pending_updates.join(", ")),

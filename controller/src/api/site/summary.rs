@@ -51,6 +51,7 @@ pub(super) fn host(record: &HostRecord, purposes: &Purposes) -> site::HostSummar
         instance_type: record.host.instance_type.clone().unwrap_or_default(),
         rack: record.host.rack.clone().unwrap_or_default(),
         serial: record.host.serial().unwrap_or_default().to_owned(),
+        gpus: fleet::hardware::HardwareSummary::gpus_of(record),
         labels: host_labels(&record.host),
         tenant: record.instance.as_ref().map(|instance| instance.tenant.clone()).unwrap_or_default(),
         requests: pending_requests_with(record, purposes),

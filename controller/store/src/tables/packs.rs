@@ -89,6 +89,12 @@ impl Tx {
     /// # Errors
     /// If the pack is not stored.
     pub async fn use_pack(&mut self, hash: &str, now: Timestamp) -> Result<()> {
+        let reason = self.author().map(|author| author.reason.clone()).unwrap_or_default();
+        self.use_pack_because(hash, &reason, now).await
+    }
+
+    /// Works like [`Self::use_pack`], with another message than the author's reason.
+    pub async fn use_pack_because(&mut self, hash: &str, message: &str, now: Timestamp) -> Result<()> {
         let author = self.author().cloned().unwrap_or_default();
         sqlx::query(
             "INSERT INTO rule_pack_uses (number, hash, at, author, message) \
@@ -98,7 +104,7 @@ impl Tx {
         .bind(hash)
         .bind(micros(now))
         .bind(author.name)
-        .bind(author.reason)
+        .bind(message)
         .execute(&mut *self.inner)
         .await
         .map_err(failed("activating a rule pack"))?;

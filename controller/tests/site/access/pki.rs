@@ -114,7 +114,7 @@ async fn a_viewer_reads_with_the_settings_that_pki_prints() {
     for line in ["host list", "host show host-1", "host explain host-1", "health list host-1", "dpu status"] {
         assert!(!printed(&bob, line).await.is_empty(), "{line}");
     }
-    let refusal = "sitectl: a viewer may not call /site.Site/LabelHost";
+    let refusal = "sitectl: a viewer may not call /site.Site/LabelHost: it only reads, so ask an operator";
     assert_eq!(refused(&bob, "host label host-1 a=b").await, (1, refusal.to_owned()));
     daemon.stop().await;
 }

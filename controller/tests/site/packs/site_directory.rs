@@ -17,6 +17,7 @@ async fn a_new_directory_goes_through_every_command_and_comes_back_as_it_was() {
     sitectl("replay --since 1h --against mine", 0, "would have been decided differently").await;
     sitectl("apply mine --yes --force --canary --selector name --for 1h", 0, "canary: ").await;
     sitectl("canary promote", 0, "promoted").await;
+    sitectl("list", 0, "promoted from a canary").await;
     sitectl("show shipped/ready.rhai:1", 0, "Ready").await;
     sitectl("pull again", 0, "are in again").await;
     let files_of = |name: &str| controller::read_pack_dir(&dir.path().join(name)).unwrap();
