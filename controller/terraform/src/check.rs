@@ -8,11 +8,12 @@ use std::{
     sync::{Mutex, MutexGuard, PoisonError},
 };
 
+use ipnet::IpNet;
 use serde_json::Value as Json;
 
 use crate::{
     error::{Error, Result, with_causes},
-    object::Object,
+    object::{Object, items, text},
     plan::Warning,
     state::Predecessor,
 };
@@ -59,9 +60,33 @@ struct Seen {
     needed: BTreeMap<Key, String>,
     /// The site has accepted these checks of the VPCs that the plan creates, by name.
     new_vpcs: BTreeMap<String, Json>,
+    /// This is one of the servers that the plan replaces.
+    successor: Option<String>,
+    /// This is one of them that leaves its VPC out, and so needs its tenant to have only one.
+    successor_without_vpc: Option<String>,
+    /// The site would refuse one of the plan's new VPCs or addresses, for this reason.
+    network_refusal: Option<String>,
 }
 
 impl Seen {
+    /// Refuses a plan whose new networks could leave a successor without its own. The provider cannot see which values a
+    /// server takes from them, nor which of two would get what there is.
+    fn check_networks_of_successors(&self) -> Result<()> {
+        if let (Some(successor), Some(refusal)) = (&self.successor, &self.network_refusal) {
+            return Err(Error::Contradiction(format!(
+                "the plan replaces the server `{successor}`, while {refusal}. Correct that, or apply the networks first"
+            )));
+        }
+        if let Some(successor) = &self.successor_without_vpc
+            && self.created.iter().any(|(type_name, _)| *type_name == "rackgate_vpc")
+        {
+            return Err(Error::Contradiction(format!(
+                "the plan creates a VPC, so the successor `{successor}` has to name its own: set its `vpc`"
+            )));
+        }
+        Ok(())
+    }
+
     fn check_not_given_up(&self, key: &Key) -> Result<()> {
         let (type_name, name) = key;
         match self.needed.get(key) {
@@ -108,6 +133,9 @@ impl Run {
             return Err(Error::Contradiction(format!("two resources of the type {type_name} get the name `{name}`")));
         }
         self.seen().check_not_moved(&key)?;
+        if type_name == "rackgate_vpc" {
+            self.seen().check_networks_of_successors()?;
+        }
         if let Step::Replacement { predecessor, .. } = step {
             self.seen().replaced.insert((type_name, predecessor.name.clone()));
         }
@@ -122,6 +150,44 @@ impl Run {
 
     pub(crate) fn note_doubt(&self, type_name: &'static str, name: &str, refusal: &Error) {
         self.seen().doubtful.insert((type_name, name.to_owned()), refusal.to_string());
+    }
+
+    /// Notes that the plan replaces a server.
+    pub(crate) fn note_successor(&self, name: &str, leaves_vpc_out: bool) -> Result<()> {
+        let mut seen = self.seen();
+        seen.successor = Some(name.to_owned());
+        if leaves_vpc_out {
+            seen.successor_without_vpc = Some(name.to_owned());
+        }
+        seen.check_networks_of_successors()
+    }
+
+    /// Passes on the site's answer about a new VPC or address, but makes a refusal an error in a plan with a successor.
+    pub(crate) fn judge_network(&self, title: &str, answer: Result<Option<String>>) -> Result<Option<String>> {
+        if let Err(refusal @ Error::Refused { .. }) = &answer {
+            let mut seen = self.seen();
+            seen.network_refusal = Some(format!("{title} cannot be created now: {refusal}"));
+            seen.check_networks_of_successors()?;
+        }
+        answer
+    }
+
+    /// Returns how many resources of a type this run will create, successors included.
+    pub(crate) fn count_created(&self, type_name: &str) -> usize {
+        self.seen().created.iter().filter(|(of_type, _)| *of_type == type_name).count()
+    }
+
+    /// Returns true if this run creates the resource with this name, which has no predecessor of that name.
+    pub(crate) fn will_create_anew(&self, type_name: &'static str, name: &str) -> bool {
+        let key = (type_name, name.to_owned());
+        let seen = self.seen();
+        seen.created.contains(&key) && !seen.replaced.contains(&key)
+    }
+
+    /// Returns how many resources of a type this run will delete or replace.
+    pub(crate) fn count_given_up(&self, type_name: &str) -> usize {
+        let seen = self.seen();
+        seen.given_up.union(&seen.replaced).filter(|(of_type, _)| *of_type == type_name).count()
     }
 
     /// Notes that a name will stand for nothing, and refuses that if a successor needs it.
@@ -151,8 +217,21 @@ impl Run {
         self.seen().replaced.contains(&(type_name, name.to_owned()))
     }
 
-    pub(crate) fn note_new_vpc(&self, name: &str, check: Json) {
-        self.seen().new_vpcs.insert(name.to_owned(), check);
+    /// Notes a VPC that the site would accept, and refuses it if another new one has one of its addresses.
+    pub(crate) fn note_new_vpc(&self, name: &str, check: Json) -> Result<()> {
+        let prefixes = |check: &Json| -> Vec<IpNet> {
+            items(&check["vpc"]["prefixes"]).iter().filter_map(|prefix| text(prefix).parse().ok()).collect()
+        };
+        let mut seen = self.seen();
+        for (other, of_other) in seen.new_vpcs.iter().filter(|(other, _)| *other != name) {
+            let theirs = prefixes(of_other);
+            let overlaps = |own: &IpNet| theirs.iter().any(|their| their.contains(own) || own.contains(their));
+            if let Some(shared) = prefixes(&check).into_iter().find(overlaps) {
+                return Err(Error::Contradiction(format!("the new VPCs `{name}` and `{other}` overlap in {shared}")));
+            }
+        }
+        seen.new_vpcs.insert(name.to_owned(), check);
+        Ok(())
     }
 
     /// Returns the check of a VPC that this run will create.
@@ -216,6 +295,33 @@ mod tests {
         assert!(run.note_deletion("key", "eve").unwrap_err().to_string().contains("`moved`"));
         run.note_deletion("key", "ada").unwrap();
         assert!(run.note_step("key", "ada", Step::Creation).unwrap_err().to_string().contains("`moved`"));
+    }
+
+    fn shortage() -> Result<Option<String>> {
+        Err(Error::Refused { status: StatusCode::CONFLICT, reason: "limit_reached".into(), message: String::new() })
+    }
+
+    #[test]
+    fn a_successor_is_not_planned_beside_a_network_that_could_leave_it_without_its_own() {
+        let is_contradiction = |answer: Result<Option<String>>| matches!(answer, Err(Error::Contradiction(_)));
+        let run = Run::default();
+        assert!(!is_contradiction(run.judge_network("it", shortage())));
+        assert!(run.note_successor("web", false).is_err());
+        assert!(is_contradiction(run.judge_network("it", shortage())));
+
+        let run = Run::default();
+        run.note_successor("web", true).unwrap();
+        assert!(run.note_step("rackgate_vpc", "other", Step::Creation).is_err());
+        assert!(run.note_successor("db", true).is_err());
+    }
+
+    #[test]
+    fn two_new_vpcs_cannot_share_addresses() {
+        let with = |prefix: &str| serde_json::json!({"vpc": {"prefixes": [prefix]}});
+        let run = Run::default();
+        run.note_new_vpc("one", with("10.0.0.0/23")).unwrap();
+        run.note_new_vpc("two", with("10.0.2.0/24")).unwrap();
+        assert!(run.note_new_vpc("three", with("10.0.1.0/24")).is_err());
     }
 
     #[test]

@@ -120,17 +120,23 @@ impl Api {
     }
 
     /// Creates something of a `kind` that the site can check. After a refusal, it asks the site whether a release under way
-    /// will end that, and then waits. `request` is `body` in the form of that check.
-    pub(crate) async fn post_when_possible(&self, path: &str, body: Json, kind: &str, request: Json) -> Result<Object> {
+    /// will end that, and then waits. `compose` returns the body of each try, and the same in the form of that check.
+    pub(crate) async fn post_when_possible(
+        &self,
+        path: &str,
+        kind: &str,
+        compose: impl Fn() -> (Json, Json),
+    ) -> Result<Object> {
         let mut wait = self.wait();
         loop {
+            let (body, request) = compose();
             let post = self.request(Method::POST, &[path])?.header("Idempotency-Key", Uuid::new_v4().to_string());
             let refusal = match self.send_while(post.json(&body), |error| is_transient(error) && !is_busy(error)).await
             {
                 Err(refusal) if is_shortage(&refusal) || is_busy(&refusal) => refusal,
                 decided => return decided.map(|answer| answer.body),
             };
-            self.check(kind, request.clone()).await?;
+            self.check(kind, request).await?;
             wait.pause(refusal.to_string()).await?;
         }
     }

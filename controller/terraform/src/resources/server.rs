@@ -44,7 +44,21 @@ pub(super) struct Server {
 struct Releases {
     /// The map has the id of the last one of each placement group.
     by_group: BTreeMap<String, String>,
+    /// The map has the ids of those without a group, by name.
+    single: BTreeMap<String, String>,
     last_at: Option<Instant>,
+}
+
+impl Releases {
+    /// Returns the id of the server to whose rack a new one should go. One without a group may go anywhere, unless it could
+    /// take a host that a group has released for its own successors.
+    fn predecessor_of(&self, planned: &Object) -> Option<&String> {
+        match planned.text("placement_group") {
+            "" if self.by_group.is_empty() => None,
+            "" => self.single.get(planned.text("name")).or_else(|| self.single.values().next()),
+            group => self.by_group.get(group),
+        }
+    }
 }
 
 impl Server {
@@ -97,8 +111,8 @@ impl Resource for Server {
         let vpc = prior.text("vpc");
         if run.will_replace("rackgate_vpc", vpc) {
             return Err(Error::Contradiction(format!(
-                "the plan replaces the VPC `{vpc}`, but keeps its instance `{}`: give the VPC a new name, so that its \
-                 instances are replaced with it",
+                "the plan replaces the VPC `{vpc}`, but no change of its instance `{}` replaces that too: give the VPC \
+                 a new name, so that its instances are replaced with it",
                 prior.text("name")
             )));
         }
@@ -130,12 +144,16 @@ impl Resource for Server {
         while self.has_just_released() {
             wait.pause("other servers are being released".to_owned()).await?;
         }
-        let mut body = creation(planned);
-        if let Some(former) = self.releases().by_group.get(planned.text("placement_group")) {
-            body.insert("replaces".to_owned(), former.as_str().into());
-        }
-        let check = json!({"request": body});
-        let created = api.post_when_possible(PATH, body.into(), "servers", check).await;
+        let request = creation(planned);
+        let compose = || {
+            let mut body = request.clone();
+            if let Some(former) = self.releases().predecessor_of(planned) {
+                body.insert("replaces".to_owned(), former.as_str().into());
+            }
+            let check = json!({"request": body});
+            (body.into(), check)
+        };
+        let created = api.post_when_possible(PATH, "servers", compose).await;
         self.planned.note_created(planned.text("name"));
         let created = created?;
         let server = items(created.get("servers")).first().ok_or(Error::Incomplete("the server"))?;
@@ -171,8 +189,11 @@ impl Resource for Server {
         // The site finishes the release by itself, and the server stands in nobody's way meanwhile.
         let mut releases = self.releases();
         releases.last_at = Some(Instant::now());
-        if let Some(server) = released.filter(|server| !server.text("placement_group").is_empty()) {
-            releases.by_group.insert(server.text("placement_group").to_owned(), id.to_owned());
+        if let Some(server) = released {
+            match server.text("placement_group") {
+                "" => releases.single.insert(server.text("name").to_owned(), id.to_owned()),
+                group => releases.by_group.insert(group.to_owned(), id.to_owned()),
+            };
         }
         Ok(())
     }

@@ -143,6 +143,16 @@ async fn ask(api: &Api, run: &Run, config: &Object, check: Json) -> Result<Optio
 
 fn note_needs(run: &Run, config: &Object) -> Result<()> {
     let successor = config.text("name");
+    for (attribute, type_name) in [("vpc", "rackgate_vpc"), ("partition", "rackgate_partition")] {
+        // The apply would refuse an id, after it has deleted the predecessor.
+        if config.is_unknown(attribute) && run.count_created(type_name) > 0 {
+            return Err(Error::invalid(
+                attribute,
+                "is not known yet: refer to the `name` of its resource, not to the id",
+            ));
+        }
+    }
+    run.note_successor(successor, config.get("vpc").is_null() && !config.is_unknown("vpc"))?;
     for (attribute, type_name) in NAMED.into_iter().chain([("vpc", "rackgate_vpc")]) {
         run.note_need(successor, type_name, config.text(attribute))?;
     }

@@ -65,8 +65,13 @@ impl Resource for Vpc {
         if let Step::Replacement { predecessor, .. } = step {
             check["replaced_vpc"] = predecessor.id.as_str().into();
         }
-        let warning = api.check_on_premises(&check).await?;
-        run.note_new_vpc(config.text("name"), check);
+        let name = config.text("name");
+        let answer = api.check_on_premises(&check).await;
+        let warning = match step {
+            Step::Replacement { predecessor, .. } => answer?.or(warn_of_instances(api, &predecessor.name).await?),
+            _ => run.judge_network(&format!("the VPC `{name}`"), answer)?,
+        };
+        run.note_new_vpc(name, check)?;
         Ok(warning)
     }
 
@@ -76,7 +81,7 @@ impl Resource for Vpc {
 
     async fn create(&self, api: &Api, planned: &Object) -> Result<Object> {
         let body = Json::from(planned.body(CREATED_WITH));
-        api.post_when_possible(PATH, body.clone(), "vpc", body).await.map(to_attributes)
+        api.post_when_possible(PATH, "vpc", || (body.clone(), body.clone())).await.map(to_attributes)
     }
 
     async fn finish_creation(&self, api: &Api, created: &Object) -> Result<()> {
@@ -112,6 +117,24 @@ impl Resource for Vpc {
     async fn delete(&self, api: &Api, id: &str, _fault: Option<&str>) -> Result<()> {
         api.delete(&[PATH, id]).await
     }
+}
+
+/// Names the instances of a VPC that is replaced. OpenTofu never tells a provider that a plan is complete, so the provider
+/// cannot know that one of them is missing from it.
+async fn warn_of_instances(api: &Api, vpc: &str) -> Result<Option<String>> {
+    let servers = api.list("servers", "servers").await?;
+    let stays =
+        |server: &&Json| server["vpc"] == vpc && !matches!(text(&server["state"]), "terminating" | "terminated");
+    let names = Vec::from_iter(servers.iter().filter(stays).map(|server| text(&server["name"])));
+    if names.is_empty() {
+        return Ok(None);
+    }
+    Ok(Some(format!(
+        "Check that this plan replaces or deletes each of the {} instances in the VPC `{vpc}`: {}. If one stays, the apply \
+         deletes the others, and then fails before it creates their successors.",
+        names.len(),
+        names.join(", ")
+    )))
 }
 
 async fn set_group(api: &Api, vpc: &Object) -> Result<Object> {

@@ -184,3 +184,24 @@ async fn a_covered_reservation_loses_no_host_to_an_older_one_that_waits_or_grows
     assert_eq!(rent(&acme, "three", json!({ "count": 3, "same": "rack=r1" })).await, "no_capacity");
     site.daemon.stop().await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_stranger_takes_the_hosts_beside_a_reserved_group_last() {
+    let Market { site, acme, globex, operator, .. } = Market::with(&Database::sqlite(), MANY_CALLS).await;
+    let first = json!({ "placement_group": "train", "placement_group_size": 4 });
+    assert_eq!(rent(&globex, "train", first).await, "r1");
+    reserve(&operator, "globex", 4, "").await;
+    assert_eq!(rent(&acme, "most", json!({ "count": 3 })).await, "r2 r2 r3");
+    site.daemon.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_successor_without_a_group_returns_to_the_rack_of_its_predecessor_while_that_has_room() {
+    let Market { site, acme, .. } = Market::with(&Database::sqlite(), MANY_CALLS).await;
+    assert_eq!(rent(&acme, "login", json!({ "same": "rack=r2" })).await, "r2");
+    let former = acme.get("servers/login").await["id"].take();
+    acme.must("POST servers/login/return-broken", json!({ "summary": "slow" })).await;
+    assert_eq!(rent(&acme, "second", json!({ "replaces": former })).await, "r2");
+    assert_eq!(rent(&acme, "third", json!({ "replaces": former })).await, "r1");
+    site.daemon.stop().await;
+}

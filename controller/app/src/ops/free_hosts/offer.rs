@@ -14,6 +14,7 @@ use crate::{
     ops::{
         context::Operations,
         infiniband::has_ports_for,
+        servers::labels::{PLACEMENT_GROUP, label},
         vacancies::{Horizon, Pool, host_type, rack_of},
     },
     rule_packs::{Availability, is_reserved_against},
@@ -166,7 +167,23 @@ impl<'a> Offer<'a> {
             has_image: matches!(os.and_then(|os| os.variant.as_ref()), Some(Variant::Image(_))),
             has_labelled_hosts: self.site.has_labelled_vacancy(wish.tenant),
             awaited_racks: self.ledger.awaited_racks(wish.tenant),
+            racks_of_other_groups: self.racks_of_other_groups(wish.tenant),
         }
+    }
+
+    /// Returns the types and the racks of the placement groups of other tenants that still await reserved hosts. Such a
+    /// reservation may name no rack, but the successors in a group can use no other than the group's.
+    fn racks_of_other_groups(&self, tenant: &str) -> BTreeSet<(String, String)> {
+        let unmet = self.ledger.covers().filter(|(one, cover)| one.tenant != tenant && cover.rented < one.hosts);
+        let mut racks = BTreeSet::new();
+        for other in BTreeSet::from_iter(unmet.map(|(one, _)| &one.tenant)) {
+            for record in self.site.hosts_using(Used::Tenant(other)) {
+                if record.instance.as_ref().is_some_and(|instance| label(instance, PLACEMENT_GROUP).is_some()) {
+                    racks.insert((host_type(&record).to_owned(), rack_of(&record).to_owned()));
+                }
+            }
+        }
+        racks
     }
 }
 
@@ -178,6 +195,8 @@ pub(in crate::ops) struct Preference<'a> {
     has_labelled_hosts: bool,
     /// The tenant has reserved more hosts of these types in these racks than it rents.
     awaited_racks: Vec<(String, String)>,
+    /// Another tenant's placement group may need the hosts of these types in these racks.
+    racks_of_other_groups: BTreeSet<(String, String)>,
 }
 
 /// The least rank comes first, and an earlier field weighs more than all later ones.
@@ -188,6 +207,8 @@ struct Rank {
     /// The usual images do not boot from any of its disks.
     suits_no_image: bool,
     claim: Claim,
+    /// Another tenant's placement group may need it.
+    is_beside_other_group: bool,
     /// A rollout is on trial on it.
     is_unproven: bool,
 }
@@ -258,10 +279,12 @@ impl Preference<'_> {
     }
 
     fn rank(&self, record: &HostRecord) -> Rank {
+        let has_host = |(of_type, rack): &(String, String)| of_type == host_type(record) && rack == rack_of(record);
         Rank {
             is_reported: record.reported_issue().is_some(),
             suits_no_image: self.has_image && HardwareSummary::cached(record).only_4k_sectors,
             claim: self.claim(record),
+            is_beside_other_group: self.racks_of_other_groups.iter().any(has_host),
             is_unproven: self.ops.has_unproven_config(record),
         }
     }

@@ -5,6 +5,7 @@ use proto::site;
 use types::Timestamp;
 
 use super::{
+    deletions_ahead::Deletions,
     vpc::{MAX_PREFIXES, check_may_grow, known_vpc, parse_dns, parse_prefixes, told_of_prefixes},
     vpc_labels::{changed_labels, parse_labels},
 };
@@ -15,6 +16,7 @@ use crate::{
         context::Operations,
         detailed_error::{DetailedError, invalid_field},
         error::OpError,
+        tenant_name::TenantName,
     },
 };
 
@@ -40,6 +42,7 @@ impl Operations {
 
         prefixes.retain(|prefix| !vpc.live_prefixes().flat_map(VpcPrefix::nets).any(|own| own == *prefix));
         if !prefixes.is_empty() {
+            Deletions::now(&cache, &TenantName::new(&vpc.tenant)).check_free(&prefixes)?;
             check_may_grow(&mut tx, &cache, caller, &vpc, &prefixes, prefixes.len()).await?;
             let added = add_prefixes(&mut tx, site, &vpc, &prefixes, Timestamp::now()).await;
             let added = added.map_err(|error| told_of_prefixes(caller, error))?;

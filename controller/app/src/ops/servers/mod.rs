@@ -28,7 +28,7 @@ mod create;
 mod errors;
 mod existing;
 pub(super) mod find;
-mod labels;
+pub(super) mod labels;
 mod list;
 mod neighbours;
 mod order;

@@ -24,7 +24,7 @@ use crate::ops::{
     tenant_name::{TenantFilter, TenantName},
 };
 
-const RACK: &str = "rack";
+pub(super) const RACK: &str = "rack";
 const NAMED_RACK: &str = "rack=";
 
 /// Where the hosts of a request must be.

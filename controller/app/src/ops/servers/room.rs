@@ -16,6 +16,8 @@
 //! 1. Take the rack of the group's released servers, if it has room, counting the hosts that are on their way back.
 //! 2. Otherwise prefer the racks whose hosts are meant for the tenant, by a label or a reservation.
 //! 3. Among those, take the roomiest that has enough free hosts now, or else the roomiest that will have enough.
+//!
+//! A successor without a group takes only step 1. In another rack, it could take the host of a group that is being replaced.
 
 use std::{cmp::Reverse, collections::BTreeMap, sync::Arc};
 
@@ -25,7 +27,7 @@ use types::Timestamp;
 
 use super::{
     labels::{PLACEMENT_GROUP, SAME, label, placement_group_size},
-    neighbours::shared_key,
+    neighbours::{Location, RACK, shared_key},
     order::Order,
 };
 use crate::ops::{
@@ -79,7 +81,7 @@ impl Room {
 }
 
 impl Operations {
-    /// Settles the location of an order that begins a placement group. Any other order stays as it is.
+    /// Settles the location of an order that begins a placement group, or that names its predecessor.
     pub(super) async fn settle_placement_group(
         &self,
         cache: &SiteCache,
@@ -91,8 +93,11 @@ impl Operations {
         if request.placement_group.is_empty() && size > 0 {
             return Err(invalid_field("placement_group_size", "needs `placement_group`"));
         }
-        if request.placement_group.is_empty() || order.host.is_some() || order.location.value.is_some() {
+        if order.host.is_some() || order.location.value.is_some() {
             return Ok(());
+        }
+        if request.placement_group.is_empty() {
+            return self.return_to_former_rack(cache, order, request, outlook).await;
         }
         let wanted = size.max(order.count);
         let outlook = outlook.soon();
@@ -139,6 +144,30 @@ impl Operations {
         Ok(())
     }
 
+    /// Sends an order that could go anywhere to the rack of the server that it replaces, if that has room now or soon.
+    async fn return_to_former_rack(
+        &self,
+        cache: &SiteCache,
+        order: &mut Order,
+        request: &CreateServersRequest,
+        outlook: &Outlook,
+    ) -> Result<(), DetailedError> {
+        if request.replaces.is_empty() || !order.location.key.is_empty() {
+            return Ok(());
+        }
+        let former = self.former_host(cache, order, request).await?;
+        let Some(rack) = former.and_then(|record| record.host.rack.clone()) else { return Ok(()) };
+        let outlook = outlook.soon();
+        order.location = Location { key: RACK.to_owned(), value: Some(rack.clone()) };
+        let offer = self.offer(cache, order.tenant.as_str(), &outlook).await;
+        let place = possible_places(cache, order, &outlook).await?.remove(&rack).unwrap_or_default();
+        let room = room(cache, &offer, order, &place).await;
+        if room.free + room.coming < order.count {
+            order.location = Location::default();
+        }
+        Ok(())
+    }
+
     /// Returns the host of a released server of the request's placement group, or else of the one that it replaces.
     async fn former_host(
         &self,
@@ -158,6 +187,10 @@ impl Operations {
             return Ok(None);
         }
         let id: InstanceId = request.replaces.parse().map_err(|error| invalid_field("replaces", error))?;
+        let is_replaced = |record: &Arc<HostRecord>| record.instance.as_ref().is_some_and(|instance| instance.id == id);
+        if let Some(being_released) = hosts_of(cache, &order.tenant).into_iter().find(is_replaced) {
+            return Ok(Some(being_released));
+        }
         let last = self.store.read().await?.released_instances(&[id], Timestamp::default()).await?.pop();
         Ok(last.filter(|last| order.tenant.is(tenant_in(&last.config))).and_then(|last| cache.host(&last.host)))
     }
