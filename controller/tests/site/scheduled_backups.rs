@@ -38,6 +38,32 @@ async fn the_newest_backups_are_kept_beside_an_operators_own_and_can_be_restored
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn all_but_the_newest_backup_give_way_to_a_database_that_lacks_room() {
+    let dir = testbed::test_dir();
+    let backups = dir.path().join("backups");
+    fs::create_dir_all(backups.join("monday")).unwrap();
+    let settings = config(dir.path(), "backups = { interval_secs = 0.01, keep = 5 }");
+    start(dir.path(), settings.clone()).await.stop().await;
+    for _ in 0..3 {
+        eventually("a backup", async || store::back_up_if_due(&settings).await.unwrap().is_some()).await;
+    }
+    let newest = names_in(&backups).pop().unwrap();
+
+    // The log of the database is a file with a hole, which seems to be as large as the disk.
+    let disk = rustix::fs::statvfs(dir.path()).unwrap();
+    fs::File::create(dir.path().join("site.db-wal")).unwrap().set_len(disk.f_blocks * disk.f_frsize).unwrap();
+    eventually("a backup to be refused", async || match store::back_up_if_due(&settings).await {
+        Ok(made) => {
+            assert_eq!(made, None);
+            false
+        }
+        Err(refusal) => refusal.to_string().contains("its disk lacks"),
+    })
+    .await;
+    assert_eq!(names_in(&backups), ["monday".to_owned(), newest]);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_restart_makes_no_backup_that_is_not_due() {
     let dir = testbed::test_dir();
     let settings = config(dir.path(), "");

@@ -24,6 +24,14 @@ async fn until_address(site: &DevSite, name: &str, state: &str) -> Result<()> {
     .await
 }
 
+async fn restore_monday(site: &mut DevSite) -> Result<()> {
+    let config = site.directory().join("site-controller.toml");
+    site.stop_controller().await?;
+    site.must(&format!("restore monday --config {} --reason drill", config.display()))?;
+    site.start_controller().await?;
+    Ok(())
+}
+
 /// Returns the dry run once it has this text.
 async fn dry_run_with(site: &DevSite, text: &str) -> Result<String> {
     until(text, PATIENCE_SECS, async || Ok(Some(site.must("resume --dry-run")?).filter(|said| said.contains(text))))
@@ -66,9 +74,7 @@ async fn a_recovery_names_what_it_would_open_and_an_operator_closes_that_first()
         until_address(&site, name, "attached").await?;
     }
     reach(&site, "router", "ready", &[]).await?;
-    site.stop_controller().await?;
-    site.must(&format!("restore monday --config {} --reason drill", config.display()))?;
-    site.start_controller().await?;
+    restore_monday(&mut site).await?;
 
     dry_run_with(&site, "(db) of acme: the public address 203.0.113.1").await?;
     dry_run_with(&site, "(router) of acme: packets with a foreign source address").await?;
@@ -153,9 +159,7 @@ async fn a_recovery_neither_reopens_a_partition_nor_guesses_an_adopted_instances
     for name in ["left", "later"] {
         reach(&site, name, "ready", &[]).await?;
     }
-    site.stop_controller().await?;
-    site.must(&format!("restore monday --config {} --reason drill", config.display()))?;
-    site.start_controller().await?;
+    restore_monday(&mut site).await?;
 
     dry_run_with(&site, "(left) of acme: the InfiniBand partition `fast`").await?;
     dry_run_with(&site, "instances that are not in the backup: 1").await?;
@@ -185,9 +189,7 @@ async fn an_instance_that_was_reinstalled_since_the_backup_has_to_name_its_disk_
     let config = site.directory().join("site-controller.toml");
     site.must(&format!("backup create monday --config {}", config.display()))?;
     site.must("instance reinstall moved --disk serial=SIM000004D1 --wait")?;
-    site.stop_controller().await?;
-    site.must(&format!("restore monday --config {} --reason drill", config.display()))?;
-    site.start_controller().await?;
+    restore_monday(&mut site).await?;
 
     dry_run_with(&site, "runs a newer version").await?;
     site.must("resume --force")?;
@@ -196,8 +198,57 @@ async fn an_instance_that_was_reinstalled_since_the_backup_has_to_name_its_disk_
     assert!(!is_accepted && said.contains("has not confirmed"), "{said}");
     site.must("dpu accept host-4-dpu0")?;
     reach(&site, "moved", "ready", &[]).await?;
+    for line in ["reinstall moved", "reinstall moved --disk size=3840GB", "update moved --every-boot --yes"] {
+        let (is_accepted, said) = site.sitectl(&format!("instance {line}"))?;
+        assert!(!is_accepted && said.contains("--disk serial="), "{line}: {said}");
+    }
+
+    // The recovery begins again with the same backup, whose choice of a disk is still wrong.
+    restore_monday(&mut site).await?;
+    dry_run_with(&site, "runs a newer version").await?;
+    site.must("dpu accept host-4-dpu0")?;
+    site.must("resume --force")?;
+    reach(&site, "moved", "ready", &[]).await?;
     let (is_accepted, said) = site.sitectl("instance reinstall moved")?;
     assert!(!is_accepted && said.contains("--disk serial="), "{said}");
     site.must("instance reinstall moved --disk serial=SIM000004D1")?;
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_restore_ends_installations_at_every_boot_and_gives_an_ended_instance_nothing_of_its_successor() -> Result<()>
+{
+    let mut site = DevSite::start(&["--hosts", "4"]).await?;
+    let image = format!("--image https://images.example/good.raw --sha256 {}", "ab".repeat(32));
+    site.must(&format!("instance create fresh --host host-3 --vpc blue {image} --every-boot"))?;
+    site.must("instance create ended --host host-4 --vpc blue")?;
+    for name in ["fresh", "ended"] {
+        reach(&site, name, "ready", &[]).await?;
+    }
+    let is_installed_at_every_boot = |site: &DevSite| -> Result<bool> {
+        let id = api(site, "servers/fresh")?["id"].take();
+        let instance = api(site, &format!("instances/{}", id.as_str().unwrap_or_default()))?;
+        Ok(instance["config"]["os"]["run_provisioning_instructions_on_every_boot"] == true)
+    };
+    assert!(is_installed_at_every_boot(&site)?);
+    site.must(&format!("backup create monday --config {}", site.directory().join("site-controller.toml").display()))?;
+    site.must("instance delete ended --yes --wait")?;
+    until("the host to be free", PATIENCE_SECS, async || {
+        Ok(site.sitectl("instance create later --host host-4 --vpc blue")?.0.then_some(()))
+    })
+    .await?;
+    reach(&site, "later", "ready", &[]).await?;
+    restore_monday(&mut site).await?;
+
+    assert!(!is_installed_at_every_boot(&site)?);
+    assert!(site.must("instance history fresh")?.contains("no longer installed at every boot"));
+    dry_run_with(&site, "instances that are not in the backup: 1").await?;
+    site.must("resume --force")?;
+    for (line, words) in
+        [("console", "has no console until"), ("stop", "only be deleted"), ("reboot", "only be deleted")]
+    {
+        let (is_accepted, said) = site.sitectl(&format!("instance {line} ended"))?;
+        assert!(!is_accepted && said.contains(words), "{line}: {said}");
+    }
     Ok(())
 }

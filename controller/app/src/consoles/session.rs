@@ -52,8 +52,12 @@ impl Tenancy {
     }
 }
 
-/// Whether the rules allow this use of a host's console now.
+/// Whether the rules allow this use of a host's console now. While the host may run another tenant's system than the
+/// database says, no tenant gets it and nothing is recorded.
 pub(super) fn allows(site: &Site, record: &HostRecord, used: rules::ConsoleUse) -> bool {
+    if site.operations().may_run_other_system(record) {
+        return false;
+    }
     site.packs()
         .rules()
         .of(record)

@@ -99,6 +99,10 @@ impl Consoles {
         self.check_enabled(caller)?;
         let ops = self.around.site.operations();
         let (record, id) = ops.instance_for_console(caller, instance).await?;
+        if ops.may_run_other_system(&record) {
+            let why = format!("instance {id} has no console until the restored site has confirmed what its host runs");
+            return Err(OpError::FailedPrecondition(why).about("instance_id"));
+        }
         if !Tenancy::of(&record).is_in_use() || !allows(&self.around.site, &record, ConsoleUse::Tenant) {
             return Err(OpError::FailedPrecondition(format!(
                 "instance {id} has no console while the site works on its host"

@@ -138,7 +138,8 @@ impl<'a> Order<'a> {
 }
 
 /// True if firmware of the host, or the system of one of its DPUs, may be being written. DPUs lose power with their host.
-pub(crate) fn is_flashing(record: &HostRecord, rules: &RuleSet) -> bool {
+#[must_use]
+pub fn is_flashing(record: &HostRecord, rules: &RuleSet) -> bool {
     let of_dpus = record.life.dpus.values().map(|dpu| &dpu.state);
     of_dpus.chain([&record.life.state]).any(|state| rules.is_for(Purpose::Flashing, state))
 }

@@ -51,6 +51,7 @@ impl Tx {
         self.remove_from_all_hosts(FindingId::POWER_WATCH).await?;
         self.fail_restored_installations(now).await?;
         self.drop_restored_requests().await?;
+        self.end_installations_at_every_boot(now).await?;
         self.withdraw_restored_approvals().await?;
         self.date_restored_reports(now).await?;
         let newest = self.hosts().await?.iter().map(|host| host.desired_network_version.micros()).max();
@@ -95,6 +96,20 @@ impl Tx {
         for kind in [RequestKind::CustomIpxe, RequestKind::InstanceReboot, RequestKind::Maintenance] {
             for host in self.hosts_with_request(kind).await? {
                 self.remove_request(&host, kind).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// A tenant may have turned this off since the backup, which no DPU can tell. Its next restart would then destroy its data.
+    async fn end_installations_at_every_boot(&mut self, now: Timestamp) -> Result<()> {
+        for mut instance in self.instances().await? {
+            let Some(os) = &mut instance.config.os else { continue };
+            if std::mem::take(&mut os.run_provisioning_instructions_on_every_boot) {
+                self.store_instance(&instance, instance.config_version, instance.desired_instance_version).await?;
+                let cause =
+                    "the site was restored, so the instance is no longer installed at every boot: ask for that again";
+                self.note_instance(&instance, cause, "an operator", now).await?;
             }
         }
         Ok(())

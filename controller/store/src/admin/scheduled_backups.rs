@@ -7,7 +7,7 @@
 
 use std::{
     fs,
-    os::unix::fs::DirBuilderExt as _,
+    os::unix::fs::{DirBuilderExt as _, MetadataExt as _},
     path::{Path, PathBuf},
 };
 
@@ -41,7 +41,10 @@ pub async fn back_up_if_due(config: &Config) -> Result<Option<PathBuf>, BackupEr
     // An upgrade needs room for one more copy of the database.
     let database_bytes = size_of(&database);
     let needed_bytes = if is_due { 2 * database_bytes } else { database_bytes };
-    while shelf.lacking_bytes(needed_bytes)? > 0 && shelf.remove_oldest()? {
+    // On a disk of their own, backups give way only to a new one that then fits.
+    let gives_way = is_on_same_disk(&directory, &database)
+        || (is_due && shelf.lacking_bytes(needed_bytes)? <= shelf.removable_bytes());
+    while gives_way && shelf.lacking_bytes(needed_bytes)? > 0 && shelf.remove_oldest()? {
         tracing::warn!(directory = %directory.display(), "the oldest backup is removed, because its disk is nearly full");
     }
     if !is_due {
@@ -64,6 +67,11 @@ pub async fn back_up_if_due(config: &Config) -> Result<Option<PathBuf>, BackupEr
 /// Returns the bytes of a database with its log.
 fn size_of(database: &Path) -> u64 {
     ENDINGS.into_iter().filter_map(|ending| with_ending(database, ending).metadata().ok()).map(|file| file.len()).sum()
+}
+
+/// Returns true also if that cannot be told.
+fn is_on_same_disk(one: &Path, other: &Path) -> bool {
+    one.metadata().ok().zip(other.metadata().ok()).is_none_or(|(one, other)| one.dev() == other.dev())
 }
 
 /// The scheduled backups in a directory.
@@ -99,6 +107,13 @@ impl<'a> Shelf<'a> {
         // Tools that copy to other machines take a colon for the end of a host's name.
         let time = whole_seconds.to_string().replace(['-', ':'], "");
         self.directory.join(format!("{PREFIX}{number:06}-{time}"))
+    }
+
+    /// Returns the size of all backups but the newest.
+    fn removable_bytes(&self) -> u64 {
+        let older = self.backups.iter().rev().skip(1);
+        let files = older.flat_map(|(_, backup)| fs::read_dir(backup).into_iter().flatten().flatten());
+        files.filter_map(|file| file.metadata().ok()).map(|file| file.len()).sum()
     }
 
     /// Returns false if no more than the newest backup is left.

@@ -453,3 +453,26 @@ async fn only_an_operators_power_on_passes_the_pause_and_the_doubt() {
         assert_eq!(site.record(1).await.requests, []);
     }
 }
+
+#[tokio::test]
+async fn what_a_former_tenant_has_asked_of_a_silent_host_does_not_hit_the_adopted_instance() {
+    let site = free_site(1).await;
+    let vpc = site.create_vpc().await;
+    let former = rent(&site, 1, &vpc).await;
+    let backup = Backup::of(&site).await;
+    end(&site, 1, &former).await;
+    rent(&site, 1, &vpc).await;
+    let resets = site.bmc(1).resets();
+
+    let (site, reports) = backup.restore(site, 1).await;
+    resume(&site, true).await;
+    let server = tenants::ServerRef { server: former.value, ..Default::default() };
+    site.operators.stop_server(Request::new(server)).await.unwrap();
+    for report in reports {
+        site.report(report).await.unwrap();
+    }
+    adopt_all(&site, 1).await;
+    site.acknowledge_all(1).await;
+    settle(&site, 1).await;
+    assert_eq!((site.record(1).await.requests.len(), site.bmc(1).resets()), (0, resets));
+}

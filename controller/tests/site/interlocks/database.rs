@@ -6,6 +6,7 @@ use controller::{Config, SiteFile, Timestamp};
 use proto::{
     common, forge,
     site::{self, site_server::Site as _},
+    tenants,
 };
 use tonic::{Code, Request};
 
@@ -494,4 +495,26 @@ async fn only_reports_since_a_restore_confirm_it_although_the_clock_was_ahead() 
     assert_eq!(resume(&site, false).await.confirmed_dpus, 0, "the clock was ahead at the restore");
     site.acknowledge_all(1).await;
     assert!(resume(&site, false).await.resumed);
+}
+
+#[tokio::test]
+async fn a_pass_does_not_let_a_tenant_turn_on_a_leaking_host_whose_power_off_the_restore_may_have_lost() {
+    let site = ManagedSite::start(1, "Ready").await;
+    let instance = super::rent(&site, 1).await.remove(0);
+    site.bmc(1).turn_off();
+    let site = restored_and_forced(site).await;
+    site.put_alert("Leak", "Leak").await.unwrap();
+    let server = tenants::ServerRef { server: instance.value, ..Default::default() };
+    site.operators.start_server(Request::new(server)).await.unwrap();
+    settle(&site, 1).await;
+    assert!(hold(&site, 1).await.unwrap().starts_with("database: "));
+    let refusal = pass(&site, 1, "database").await.unwrap_err();
+    assert!(format!("{refusal:?}").contains("has the alert Leak"), "{refusal:?}");
+
+    let power_off = [("operation", "power_off"), ("approved", "true"), ("immediate", "true")];
+    site.request("maintenance", &power_off).await.unwrap();
+    settle(&site, 1).await;
+    pass(&site, 1, "database").await.unwrap();
+    settle(&site, 1).await;
+    assert!(site.bmc(1).is_off());
 }

@@ -1,6 +1,6 @@
 //! Brings a host from where the backup has it to where its tenant uses it, without any action on the machine.
 
-use fleet::{FindingId, HostRecord, Instance, Outcome, OutcomeKind, Transition, declared::End};
+use fleet::{FindingId, HostRecord, Instance, Outcome, OutcomeKind, RequestKind, Transition, declared::End};
 use store::{RELEASED, Tx};
 use types::Timestamp;
 
@@ -11,7 +11,7 @@ use super::{
 use crate::{
     interlocks::{FENCED_QUARANTINE, Tenancy, is_quarantine_for_fenced},
     network::OPERATOR,
-    ops::{context::Operations, error::OpError, restore::fencing::unfence},
+    ops::{context::Operations, error::OpError, instances::open_requests::end_for_release, restore::fencing::unfence},
     status::lasting_counters::lasting_counters,
 };
 
@@ -48,6 +48,11 @@ pub(super) async fn end_former_instance(
         // Its bill ends when the next one's begins, at the latest.
         let ended = Instance { deletion_requested_at: Some(later.created_at.max(former.created_at)), ..former.clone() };
         tx.store_instance(&ended, former.config_version, former.desired_instance_version).await?;
+    }
+    // Its tenant can have asked for these since the restore. They would hit the later tenant's system.
+    end_for_release(tx, record).await?;
+    for kind in [RequestKind::InstanceReboot, RequestKind::CustomIpxe] {
+        tx.remove_request(&former.host, kind).await?;
     }
     tx.note_instance(former, RELEASED, OPERATOR, now).await?;
     tx.release_instance(former.id).await?;

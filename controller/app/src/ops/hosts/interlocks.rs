@@ -20,7 +20,7 @@ use crate::{
     bmc_identity,
     interlocks::{
         Circumstances, Custody, Doubt, Held, Hold, Intent, Interlock, OperatorPass, Possession, RETURN, Retirement,
-        Stage, check, lost_hand_over, unknown_tenant_risk,
+        Stage, check, has_instance_ended, has_reported_since, lost_hand_over, runs_other_instance, unknown_tenant_risk,
     },
     ops::{
         caller::{Caller, Permission},
@@ -31,6 +31,8 @@ use crate::{
         paging::{Page, PageSize},
         restore::system_disk::forget_system_disk,
     },
+    power,
+    status::gravity::{Gravity, RankedAlerts},
 };
 
 /// Held hosts that one response names.
@@ -121,6 +123,7 @@ impl Operations {
                     return Err(refused(&format!("has a fenced DPU: `sitectl dpu accept {dpu}` lets it go on")));
                 }
                 Custody::Unknown(Doubt::Restored) => {
+                    self.check_not_in_danger(&record, now)?;
                     // No machine has said whether the tenant has moved its system since the backup.
                     forget_system_disk(&mut tx, &record, now).await?;
                     tx.put_finding(&host.id, &DatabaseTrust::FINDING.finding(&DatabaseTrust::Vouched, now)).await?;
@@ -251,6 +254,31 @@ impl Operations {
     #[must_use]
     pub fn may_have_unknown_tenant(&self, record: &HostRecord) -> bool {
         unknown_tenant_risk(record, self.store.undeclared_since()).is_some()
+    }
+
+    /// Returns true if the host may run another tenant's system than the database says. That is so from a restore on, until
+    /// the host's DPU has confirmed the database.
+    pub(crate) fn may_run_other_system(&self, record: &HostRecord) -> bool {
+        let fresh_after = self.store.paused_since().map(|since| self.store.reports_are_fresh_after().unwrap_or(since));
+        fresh_after.is_some_and(|after| !has_reported_since(record, after))
+            || self.may_have_unknown_tenant(record)
+            || has_instance_ended(record)
+            || runs_other_instance(record)
+    }
+
+    /// Refuses to trust the backup about a host that leaks. An operator may have turned it off for that since, and its
+    /// tenant or the rules would now turn it on.
+    fn check_not_in_danger(&self, record: &HostRecord, now: Timestamp) -> Result<(), OpError> {
+        let alerts = RankedAlerts::of(record, &self.queries.rules().of(record), &self.queries.snapshot(record, now));
+        let Some(danger) = alerts.at_least(Gravity::Danger).next() else { return Ok(()) };
+        if power::is_kept_off(record) {
+            return Ok(());
+        }
+        Err(OpError::FailedPrecondition(format!(
+            "{0} has the alert {1}, and the restore may have lost that it was turned off for that: run \
+             `sitectl host power {0} off --force` first, so that nobody else can turn it on",
+            record.host.name, danger.alert.id
+        )))
     }
 
     /// Whether the host boots its disk although its rules choose something else, or nothing.

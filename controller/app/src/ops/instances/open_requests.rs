@@ -11,7 +11,7 @@ pub(in crate::ops) async fn end_for_stop(tx: &mut Tx, instance: &Instance) -> Re
 }
 
 /// Ends the tenant's stop, and its open request for power, which would outlast the instance or get in the way of its release.
-pub(super) async fn end_for_release(tx: &mut Tx, record: &HostRecord) -> Result<(), StoreError> {
+pub(in crate::ops) async fn end_for_release(tx: &mut Tx, record: &HostRecord) -> Result<(), StoreError> {
     if Order::of(record).is_some_and(|order| order.owner == Owner::Tenant) {
         tx.remove_request(&record.host.id, RequestKind::Maintenance).await?;
     }

@@ -152,13 +152,7 @@ impl Operations {
     /// Refuses a host on which the boot service could not install the instance.
     pub(super) fn check_installable(&self, record: &HostRecord, instance: &Instance) -> Result<(), DetailedError> {
         let field = if instance.image().is_some() { "config.os.image" } else { "config.os.ipxe" };
-        let has_lost_disk = fleet::SYSTEM_DISK_LOST.is_set(record) && record.system_disk().is_none();
-        let is_present = record.instance.as_ref().is_some_and(|present| present.id == instance.id);
-        if is_present && has_lost_disk && instance.image().is_some_and(|image| image.disk.is_empty()) {
-            let why = "the site has lost which disk has this instance's system: name the one to overwrite, as `lsblk -o \
-                       NAME,SERIAL` shows it (sitectl: --disk serial=…)";
-            return Err(field_error(OpError::FailedPrecondition, "config.os.image.disk", why));
-        }
+        check_lost_disk_is_named(record, instance)?;
         let is_direct = facts::boots_without_dpus(record, self.queries.switches());
         let why = if !is_direct && !instance.target_interfaces().iter().any(facts::is_boot_interface) {
             return Err(invalid_field(field, "needs IPv4 on the physical function of the primary DPU"));
@@ -207,6 +201,19 @@ impl Operations {
     }
 }
 
+/// Refuses an installation that does not say which disk it may overwrite, if a restore has lost where the system is.
+fn check_lost_disk_is_named(record: &HostRecord, instance: &Instance) -> Result<(), DetailedError> {
+    let has_lost_disk = fleet::SYSTEM_DISK_LOST.is_set(record) && record.system_disk().is_none();
+    let is_present = record.instance.as_ref().is_some_and(|present| present.id == instance.id);
+    let lacks_serial = |image: &forge::DiskImage| !matches!(image.disk.parse(), Ok(DiskChoice::Serial(_)));
+    if is_present && has_lost_disk && instance.image().is_some_and(lacks_serial) {
+        let why = "the site has lost which disk has this instance's system: name the one to overwrite, as `lsblk -o \
+                   NAME,SERIAL` shows it (sitectl: --disk serial=…)";
+        return Err(field_error(OpError::FailedPrecondition, "config.os.image.disk", why));
+    }
+    Ok(())
+}
+
 /// Refuses a host whose inventory has no disk of the kind that is named for the system.
 async fn check_disk(tx: &mut Tx, record: &HostRecord, instance: &Instance) -> Result<(), DetailedError> {
     let refusal = |why: String| field_error(OpError::FailedPrecondition, "config.os.image.disk", why);
@@ -233,6 +240,11 @@ async fn check_disk(tx: &mut Tx, record: &HostRecord, instance: &Instance) -> Re
 pub(super) async fn follow_update(tx: &mut Tx, before: &Instance, now: Timestamp) -> Result<(), DetailedError> {
     let record = tx.host_record(&before.host).await?;
     super::installed_system::remember_installed_system(tx, &record, before, now).await?;
+    if let Some(instance) = &record.instance
+        && instance.config.os.as_ref().is_some_and(|os| os.run_provisioning_instructions_on_every_boot)
+    {
+        check_lost_disk_is_named(&record, instance)?;
+    }
     let (Some(instance), Some(installation)) = (&record.instance, record.installation()) else { return Ok(()) };
     let variant = |instance: &Instance| instance.config.os.as_ref().and_then(|os| os.variant.clone());
     if instance.image().map(|image| &image.disk) != before.image().map(|image| &image.disk) {

@@ -302,8 +302,13 @@ fn has_harmful_orders(rules: &RuleSet) -> bool {
 fn turned_off_step(record: &HostRecord) -> String {
     let host = &record.host.name;
     let force = if record.instance.is_some() { " --force" } else { "" };
-    let condition =
-        if power::is_kept_off(record) { "An operator had turned it off. If that is over, run" } else { "Run" };
+    let condition = if power::is_kept_off(record) {
+        "An operator had turned it off. If that is over, run".to_owned()
+    } else {
+        format!(
+            "Somebody may have turned it off since for a leak or for work, so read `sitectl host sensors {host}`, and ask. Then run"
+        )
+    };
     format!("the backup has {host} off, so its DPUs cannot report. {condition} `sitectl host power {host} on{force}`")
 }
 

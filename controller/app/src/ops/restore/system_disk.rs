@@ -30,7 +30,10 @@ pub(in crate::ops) async fn forget_system_disk(
     let Some(Variant::Image(image)) = &mut os.variant else { return Ok(()) };
     image.disk.clear();
     os.run_provisioning_instructions_on_every_boot = false;
-    tx.store_instance(&instance, instance.config_version, instance.desired_instance_version).await?;
+    // The DPU then runs a version that the backup lacks, so a second restore of that backup forgets the disk again.
+    let read = instance.config_version;
+    instance.config_version = read.next(now.micros());
+    tx.store_instance(&instance, read, instance.desired_instance_version).await?;
     let cause =
         "the site was restored, and the system may have moved since: the next installation has to name its disk";
     tx.note_instance(&instance, cause, OPERATOR, now).await?;

@@ -34,7 +34,7 @@ use crate::{
         instances::{
             lookup::known_instance,
             open_requests::end_for_stop,
-            power::{check_not_kept_off, new_request},
+            power::{check_not_ended, check_not_kept_off, new_request},
         },
         reason::Reason,
         tenant_name::TenantFilter,
@@ -120,6 +120,7 @@ impl Operations {
         if instance.deletion_requested_at.is_some() {
             return Err(OpError::FailedPrecondition("the instance is being deleted".to_owned()).into());
         }
+        check_not_ended(&record, "the instance")?;
         if switch == Switch::On {
             check_not_kept_off(&record, "the instance")?;
         }
