@@ -81,6 +81,7 @@ async fn exchange(
 fn pinned(server: &Server<'_>, file: &Path) -> Result<ClientConfig, String> {
     let pem = types::read_pem(file, crate::MAX_FILE_BYTES).map_err(|error| error.to_string())?;
     let certificate = CertificateDer::from_pem_slice(&pem).map_err(|error| error.to_string())?.into_owned();
+    #[expect(deprecated, reason = "ring lacks only post-quantum key exchange, and is far smaller than AWS-LC")]
     let provider = Arc::new(ring::default_provider());
     let verifier = Pin { name: server.name, certificate, provider: Arc::clone(&provider) };
     let builder = ClientConfig::builder_with_provider(provider).with_safe_default_protocol_versions();

@@ -7,6 +7,8 @@ use std::{path::PathBuf, process::ExitCode};
 
 use anyhow::Context as _;
 use clap::Parser;
+// The demo starts this package's programs, and depends on it so that cargo builds both together.
+use controller as _;
 use testbed::{Binaries, Site, SitePlan};
 use tokio::signal::{
     ctrl_c,

@@ -61,7 +61,7 @@ impl RenderGuard {
         let limited = address_space().map(|now| Rlimit { current: Some(now + MAX_MEMORY), ..before });
         let limited = limited.filter(|limit| before.current.is_none_or(|now| limit.current < Some(now)));
         let set = limited.is_some_and(|limit| setrlimit(Resource::As, limit).is_ok());
-        Rendering { file: &self.file, before: Some(before).filter(|_| set) }
+        Rendering { file: &self.file, before: set.then_some(before) }
     }
 }
 

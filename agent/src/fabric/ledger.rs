@@ -48,7 +48,7 @@ fn table(entries: &[u32]) -> Vec<u16> {
 /// Whether an active port has other keys than it should. The ports of the site's own servers can have any outside the pool.
 fn has_drifted(guid: Guid, reading: &PortReading, wanted: &Wanted) -> bool {
     let Wish::Only(key) = wanted.wish(guid) else { return false };
-    let tables = [Some(&reading.host_table), Some(&reading.switch_table).filter(|_| !reading.is_unenforced)];
+    let tables = [Some(&reading.host_table), (!reading.is_unenforced).then_some(&reading.switch_table)];
     let is_wrong = |entries: &Vec<u32>| match wanted.ports.contains_key(&guid) {
         true => !wanted.pool.is_as_wanted(&table(entries), key),
         false => wanted.pool.keys_in(&table(entries)).next().is_some(),

@@ -37,5 +37,6 @@ pub(crate) fn read(text: &str) -> Result<Node, LintError> {
 /// The settings of a text that the agent has written itself, which may have keys that templates must not use.
 pub(crate) fn read_unchecked(text: &str) -> Option<Node> {
     let mut faults = Vec::new();
-    Some(read::settings(text, &mut faults)).filter(|_| faults.is_empty())
+    let settings = read::settings(text, &mut faults);
+    faults.is_empty().then_some(settings)
 }

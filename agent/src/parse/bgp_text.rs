@@ -280,7 +280,7 @@ fn session<'l>(line: &'l str, wrapped: Option<&'l str>, layout: Layout) -> Resul
     // The AS number of a neighbor that never responded may be left out.
     let (remote_as, own_as) = if count == numbers { (Some(first), second) } else { (None, first) };
     let remote_as = remote_as.and_then(as_number);
-    let own_as = Some(own_as).filter(|_| local_as).and_then(as_number);
+    let own_as = if local_as { as_number(own_as) } else { None };
     let (input, uptime) = word(input).map_err(|_| (input, "the time since the last change"))?;
     let (input, received) = state(input).map_err(|_| (input, "a state or a number of prefixes"))?;
     let (input, sent) = match sent {

@@ -3,6 +3,7 @@
 use std::{fs, process::Stdio};
 
 use agent::render::Templates;
+use data_encoding::HEXLOWER;
 use prost::Message as _;
 use proto::forge::{DpuSoftware, ManagedHostNetworkConfigResponse, RunningSoftware, TemplateFile, TemplateSet};
 use rustix::process::Signal;
@@ -19,7 +20,7 @@ use crate::{
 };
 
 fn sha256(bytes: &[u8]) -> String {
-    format!("{:x}", Sha256::digest(bytes))
+    HEXLOWER.encode(&Sha256::digest(bytes))
 }
 
 pub(crate) fn with(number: u8, software: DpuSoftware) -> ManagedHostNetworkConfigResponse {

@@ -13,7 +13,7 @@ use rustls::{
         Resumption,
         danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier},
     },
-    crypto::{WebPkiSupportedAlgorithms, ring, verify_tls13_signature_with_raw_key},
+    crypto::{CryptoProvider, WebPkiSupportedAlgorithms, ring, verify_tls13_signature_with_raw_key},
     pki_types::{CertificateDer, ServerName, SubjectPublicKeyInfoDer, UnixTime},
 };
 use sha2::{Digest as _, Sha256};
@@ -28,6 +28,11 @@ pub(crate) struct KeyVerifier {
     keys: Mutex<Fingerprints>,
 }
 
+#[expect(deprecated, reason = "ring lacks only post-quantum key exchange, and is far smaller than AWS-LC")]
+pub(crate) fn crypto_provider() -> CryptoProvider {
+    ring::default_provider()
+}
+
 #[derive(Debug, Default)]
 struct Fingerprints {
     trusted: Option<String>,
@@ -37,13 +42,13 @@ struct Fingerprints {
 impl KeyVerifier {
     /// It trusts no key yet.
     pub(crate) fn new(is_enforced: bool) -> Self {
-        let algorithms = ring::default_provider().signature_verification_algorithms;
+        let algorithms = crypto_provider().signature_verification_algorithms;
         Self { algorithms, is_enforced, keys: Mutex::default() }
     }
 
     /// TLS settings with which every connection is checked by it.
     pub(crate) fn config(self: Arc<Self>) -> Result<ClientConfig, rustls::Error> {
-        let mut config = ClientConfig::builder_with_provider(Arc::new(ring::default_provider()))
+        let mut config = ClientConfig::builder_with_provider(Arc::new(crypto_provider()))
             .with_safe_default_protocol_versions()?
             .dangerous()
             .with_custom_certificate_verifier(self)

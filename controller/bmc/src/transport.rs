@@ -119,7 +119,7 @@ impl Redfish {
     /// If the CA certificate cannot be read, or TLS not set up.
     pub fn new(settings: &RedfishSettings) -> Result<Self, RedfishSetupError> {
         // This fails if a provider is already installed, which is fine.
-        let _ = rustls::crypto::ring::default_provider().install_default();
+        let _ = crate::tls::crypto_provider().install_default();
         let builder = client_builder(settings.timeout);
         let builder = match &settings.ca {
             Some(path) => {

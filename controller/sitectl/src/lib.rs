@@ -80,7 +80,6 @@ use crate::failure::Failure;
 pub use profile::controller_of_profile;
 
 /// Runs the command that the process's arguments name.
-#[must_use]
 pub fn main() -> ExitCode {
     manual::complete_if_asked();
     execute(Cli::read())
@@ -92,7 +91,8 @@ async fn execute(cli: Cli) -> ExitCode {
     match run(cli).await {
         Ok(text) => print(&text),
         Err(failure @ Failure::Found(_)) => {
-            print(&failure.to_string());
+            // The finding decides the exit code, also if it cannot be printed.
+            let _ = print(&failure.to_string());
             failure.exit_code()
         }
         Err(failure) => {

@@ -141,6 +141,7 @@ impl Authority {
         for root in CertificateDer::pem_slice_iter(read(client_ca)?.as_bytes()) {
             roots.add(root.map_err(file_error(client_ca))?).map_err(file_error(client_ca))?;
         }
+        #[expect(deprecated, reason = "ring lacks only post-quantum key exchange, and is far smaller than AWS-LC")]
         let provider = Arc::new(ring::default_provider());
         let verifier = WebPkiClientVerifier::builder_with_provider(Arc::new(roots), provider).build();
         Ok(Self {

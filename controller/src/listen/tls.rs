@@ -131,6 +131,7 @@ fn read(files: &Tls, authorities: &[PathBuf]) -> Result<Loaded, TlsFault> {
     }
     let key = pem(&files.key)?;
     let key = PrivateKeyDer::from_pem_slice(&key).map_err(|error| fault(&files.key, &error))?;
+    #[expect(deprecated, reason = "ring lacks only post-quantum key exchange, and is far smaller than AWS-LC")]
     let provider = Arc::new(ring::default_provider());
     let builder = ServerConfig::builder_with_provider(Arc::clone(&provider))
         .with_safe_default_protocol_versions()

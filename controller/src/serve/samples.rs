@@ -41,7 +41,6 @@ pub fn render_samples_apart() {
 }
 
 /// Renders what is on standard input, and prints the proofs.
-#[must_use]
 pub fn render_samples() -> ExitCode {
     for (resource, most) in [(Resource::As, MAX_MEMORY), (Resource::Cpu, MAX_CPU_SECS), (Resource::Core, 0)] {
         // It fails only where the limit is lower already.

@@ -311,7 +311,7 @@ async fn silent_connections_make_room_for_a_scrape_which_has_the_own_certificate
     for _ in 0..70 {
         silent.push(TcpStream::connect(free).await.unwrap());
     }
-    let _ = rustls::crypto::ring::default_provider().install_default();
+    testbed::install_crypto_provider();
     let text = reqwest::get(format!("http://{free}/metrics")).await.unwrap().text().await.unwrap();
     let left = text.lines().find_map(|line| line.strip_prefix("site_controller_certificate_expires_in_seconds "));
     assert!(left.unwrap().parse::<i64>().unwrap() > 86_400, "{text}");

@@ -163,7 +163,7 @@ async fn drivers_wait_for_the_lead_and_for_the_end_of_a_pause() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn sitectl_the_page_and_the_metrics_show_a_failing_driver_until_it_works() {
-    let _ = rustls::crypto::ring::default_provider().install_default();
+    testbed::install_crypto_provider();
     let (dir, metrics) = (testbed::test_dir(), testbed::reserved_address().unwrap());
     let catalogue = dir.path().join("firmware.yaml");
     fs::write(&catalogue, "uploads_at_once: 4\n").unwrap();

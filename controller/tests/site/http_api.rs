@@ -126,7 +126,7 @@ async fn resources_are_created_read_and_deleted_over_both_versions_of_http() {
     let summary = curl.get("hosts/host%2D1").await["summary"].clone();
     assert!(summary["quarantined"] == true && summary["sla_seconds"].is_u64() && summary["rack"] == "", "{summary}");
 
-    let _ = rustls::crypto::ring::default_provider().install_default();
+    testbed::install_crypto_provider();
     let counted = reqwest::get(format!("http://{metrics}/metrics")).await.unwrap().text().await.unwrap();
     assert!(counted.contains("{method=\"site.Site/CreateVpc\",code=\"AlreadyExists\"} 2"), "{counted}");
     daemon.stop().await;

@@ -26,7 +26,7 @@ struct Site {
 
 impl Site {
     async fn new(database: &Database) -> Self {
-        let _ = rustls::crypto::ring::default_provider().install_default();
+        testbed::install_crypto_provider();
         let (dir, bmc) = (testbed::test_dir(), VendorBmc::start("dell").await.unwrap());
         bmc.set_login(BMC_USER, SITE_FILE_PASSWORD);
         config(dir.path(), "[timing]\nsweep_secs = 0.2\n[bmc]\nlogin_file = 'bmc-logins.json'");

@@ -277,7 +277,7 @@ async fn needs_kea_operators_see_leases_and_an_outage_that_heals() {
     let checked = controller::check_config(&config).await.into_iter().find(|(part, _)| *part == "management_dhcp");
     assert!(matches!(checked, Some((_, controller::Checked::Fine(_)))), "{checked:?}");
     let daemon = start(dir.path(), config).await;
-    let _ = rustls::crypto::ring::default_provider().install_default();
+    testbed::install_crypto_provider();
     let until_metric = async |line: &str| {
         eventually(line, async || {
             let text = reqwest::get(format!("http://{metrics}/metrics")).await.unwrap().text().await.unwrap();

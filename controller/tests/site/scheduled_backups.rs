@@ -51,7 +51,8 @@ async fn all_but_the_newest_backup_give_way_to_a_database_that_lacks_room() {
 
     // The log of the database is a file with a hole, which seems to be as large as the disk.
     let disk = rustix::fs::statvfs(dir.path()).unwrap();
-    fs::File::create(dir.path().join("site.db-wal")).unwrap().set_len(disk.f_blocks * disk.f_frsize).unwrap();
+    let log = dir.path().join("site.db-wal");
+    fs::File::create(&log).unwrap().set_len(disk.f_blocks * disk.f_frsize).unwrap();
     eventually("a backup to be refused", async || match store::back_up_if_due(&settings).await {
         Ok(made) => {
             assert_eq!(made, None);
@@ -60,6 +61,8 @@ async fn all_but_the_newest_backup_give_way_to_a_database_that_lacks_room() {
         Err(refusal) => refusal.to_string().contains("its disk lacks"),
     })
     .await;
+    // The search for passwords would read all of it.
+    fs::remove_file(log).unwrap();
     assert_eq!(names_in(&backups), ["monday".to_owned(), newest]);
 }
 
@@ -75,7 +78,7 @@ async fn a_restart_makes_no_backup_that_is_not_due() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_metric_has_the_age_of_a_backup_that_was_made_by_hand() {
-    let _ = rustls::crypto::ring::default_provider().install_default();
+    testbed::install_crypto_provider();
     let dir = testbed::test_dir();
     let metrics = testbed::reserved_address().unwrap();
     let settings = Config { metrics_listen: Some(metrics), ..config(dir.path(), "") };

@@ -157,7 +157,7 @@ fn as_header(password: &str) -> String {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn no_password_is_printed_stored_or_answered() {
     // The program has its own; this is for the client here.
-    let _ = rustls::crypto::ring::default_provider().install_default();
+    testbed::install_crypto_provider();
     let dir = testbed::test_dir();
     let dir = dir.path();
     let bmcs = [VendorBmc::start("dell").await.unwrap(), VendorBmc::start("dell").await.unwrap()];

@@ -38,7 +38,7 @@ impl Controller {
 
     /// Status codes of `/healthz` and `/readyz`.
     async fn probes(&self) -> [u16; 2] {
-        let _ = rustls::crypto::ring::default_provider().install_default();
+        testbed::install_crypto_provider();
         let status =
             async |path| reqwest::get(format!("http://{}/{path}", self.metrics)).await.unwrap().status().as_u16();
         [status("healthz").await, status("readyz").await]

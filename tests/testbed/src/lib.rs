@@ -10,6 +10,7 @@
 mod access_lists;
 mod changes;
 mod cpu;
+mod crypto;
 mod dpu;
 mod fixtures;
 mod metadata;
@@ -27,6 +28,7 @@ mod wait;
 pub use access_lists::{AccessLists, Probe};
 pub use changes::changed;
 pub use cpu::{assert_cpu_below, cpu_time};
+pub use crypto::install_crypto_provider;
 pub use dpu::{
     Answer, BgpScenario, ContainerScenario, DHCP_PROGRAM, DPU_DIR, Daemon, DpuDir, Effect, Fault, HANGS, HostSide,
     NvAnswers, NvArgs, NvScenario, POLICY_DIR, Program, ProgramState, Refusal, Revisions, Scenario, Services, Session,

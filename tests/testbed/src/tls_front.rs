@@ -44,7 +44,7 @@ impl Identity {
         let certificate = CertificateParams::new(["127.0.0.1".to_owned()])?.self_signed(&key)?;
         let signer = PrivateKeyDer::Pkcs8(signer.as_ref().unwrap_or(&key).serialize_der().into());
         let certified = CertifiedKey::new(vec![certificate.der().clone()], ring::sign::any_supported_type(&signer)?);
-        let config = ServerConfig::builder_with_provider(Arc::new(ring::default_provider()))
+        let config = ServerConfig::builder_with_provider(Arc::new(crate::crypto::crypto_provider()))
             .with_protocol_versions(&[version])?
             .with_no_client_auth()
             .with_cert_resolver(Arc::new(SingleCertAndKey::from(certified)));

@@ -8,6 +8,7 @@ use std::{
 
 use anyhow::{Context as _, Result, ensure};
 use data_encoding::HEXLOWER;
+use digest_io::IoWrapper;
 use proto::hardware::{TestOrder, TestResult};
 use sha2::{Digest as _, Sha256};
 use types::validation::Outcome;
@@ -46,9 +47,9 @@ fn fetch(machine: &Machine, test: &TestOrder) -> Result<String> {
     let options =
         ["--silent", "--show-error", "--fail", "--globoff", "--retry", "3", "--output", &file, "--url", &test.url];
     machine.run_within(DOWNLOAD_SECS, "curl", &options)?;
-    let mut hash = Sha256::new();
+    let mut hash = IoWrapper(Sha256::new());
     File::open(&file).and_then(|mut file| io::copy(&mut file, &mut hash)).context("cannot read its file")?;
-    let found = HEXLOWER.encode(&hash.finalize());
+    let found = HEXLOWER.encode(&hash.0.finalize());
     ensure!(found == test.sha256, "its file has the SHA-256 {found}, not that of the site file");
     let mode = [(".tar", "-xf"), (".tar.gz", "-xzf")].into_iter().find(|(end, _)| test.url.ends_with(end));
     if let Some((_, mode)) = mode {

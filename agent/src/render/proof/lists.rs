@@ -168,15 +168,16 @@ pub(super) fn ip_regions(rule: &Node, all: Region) -> (Vec<Region>, bool) {
             let ranges: Vec<_> = node.entries().map(range).collect::<Option<_>>()?;
             (protocol?.has_ports() && !ranges.is_empty()).then_some(ranges)
         };
+        let only = |value: u128| std::iter::once(value..=value).collect::<Vec<_>>();
         let understood = match key {
             "source-ip" => prefix().map(|ranges| (SOURCE, ranges)),
             "dest-ip" => prefix().map(|ranges| (DESTINATION, ranges)),
-            "protocol" => protocol.map(|Protocol(number)| (PROTOCOL, vec![number.into()..=number.into()])),
+            "protocol" => protocol.map(|Protocol(number)| (PROTOCOL, only(number.into()))),
             "source-port" => ports().map(|ranges| (SOURCE_PORT, ranges)),
             "dest-port" => ports().map(|ranges| (DESTINATION_PORT, ranges)),
             "icmpv6-type" if protocol == Some(Protocol::ICMP6) => {
                 let kind = NEIGHBOR_DISCOVERY.iter().find(|(_, name)| Some(*name) == node.value());
-                kind.map(|(kind, _)| (DESTINATION_PORT, vec![(*kind).into()..=(*kind).into()]))
+                kind.map(|(kind, _)| (DESTINATION_PORT, only((*kind).into())))
             }
             _ => None,
         };

@@ -8,6 +8,8 @@ use std::{
     sync::{Arc, Mutex, PoisonError},
 };
 
+use data_encoding::HEXLOWER;
+use digest_io::IoWrapper;
 use sha2::{Digest, Sha256};
 
 /// Why a file is rejected.
@@ -72,9 +74,9 @@ impl ImageFiles {
         {
             return Ok(sum.clone());
         }
-        let mut digest = Sha256::new();
+        let mut digest = IoWrapper(Sha256::new());
         io::copy(&mut file, &mut digest)?;
-        let sum: String = digest.finalize().iter().map(|byte| format!("{byte:02x}")).collect();
+        let sum = HEXLOWER.encode(&digest.0.finalize());
         known().insert(path.to_owned(), (stamp, sum.clone()));
         Ok(sum)
     }

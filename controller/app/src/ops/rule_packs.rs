@@ -187,7 +187,7 @@ impl Operations {
         // The decisions of a deleted host are still there, by its name.
         let known = self.store.cached().await?.find(&request.host);
         let name = known.as_ref().map_or(&request.host, |record| &record.host.name);
-        let host = Some(name.clone()).filter(|_| !request.host.is_empty());
+        let host = (!request.host.is_empty()).then(|| name.clone());
         match (packs.replay(log, files, since, host).await, known) {
             (Ok(done), Err(unknown)) if !request.host.is_empty() && done.decisions == 0 => Err(unknown.into()),
             (Ok(done), _) => Ok(done),

@@ -44,7 +44,7 @@ impl Agent {
     pub(super) async fn run(mut self, pace: Pace) {
         let is_sampled = pace.polls_per_report > 1;
         let mut idle_since = pace.first;
-        for turn in 0_u32.. {
+        for turn in 0..u32::MAX {
             let due = pace.first + pace.between_reports * turn / pace.polls_per_report;
             // The real agent does not make up for a turn that it has missed. The sample does, so that a slow answer counts
             // for each poll that it has delayed.

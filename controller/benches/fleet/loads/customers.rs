@@ -119,7 +119,7 @@ impl BusyCustomer {
         let mut ticks = interval(BUSY_INTERVAL);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Skip);
         let mut in_flight = JoinSet::new();
-        for round in 0.. {
+        for round in 0..usize::MAX {
             for call in self.calls.of_round(round) {
                 ticks.tick().await;
                 if in_flight.len() >= MAX_CALLS {

@@ -146,7 +146,7 @@ impl SiteNetwork {
     fn unworkable_targets(&self, routed: &RoutedVpcs) -> Vec<String> {
         const WIDE: &str = "is not a valid route target: only one of its numbers can be above 65535";
         let mut faults = Vec::new();
-        let admin_vni = Some(self.admin.vpc_vni).filter(|_| self.virtualization == Virtualization::Fnn);
+        let admin_vni = (self.virtualization == Virtualization::Fnn).then_some(self.admin.vpc_vni);
         let (asn, highest) = (self.datacenter_asn, admin_vni.unwrap_or_default().max(*self.vnis.end()));
         if !route_target_fits(asn, highest) {
             faults.push(format!("datacenter_asn: with the VNI {highest} of a VPC, {asn}:{highest} {WIDE}"));

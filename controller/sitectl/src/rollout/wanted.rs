@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 
 use agent::render::Templates;
 use app::SiteFile;
+use data_encoding::HEXLOWER;
 use proto::{
     BUILD_PART_BYTES, MAX_BUILD_PARTS,
     forge::{TemplateFile, TemplateSet},
@@ -46,7 +47,7 @@ pub(super) struct Wanted {
 impl WantedArgs {
     pub(super) fn read(&self) -> Result<Wanted, Failure> {
         let program = self.agent.as_deref().map(program).transpose()?;
-        let sha256 = program.as_ref().map(|program| format!("{:x}", Sha256::digest(program)));
+        let sha256 = program.as_ref().map(|program| HEXLOWER.encode(&Sha256::digest(program)));
         let request = RolloutRequest {
             site_file: self.site_file.as_deref().map(network).transpose()?,
             templates: self

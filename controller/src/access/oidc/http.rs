@@ -13,7 +13,8 @@ const MAX_BYTES: usize = 1 << 20;
 /// Returns a client that trusts the issuer's CA. It fails if that cannot be read.
 pub(super) fn client(settings: &Oidc) -> Result<Client> {
     // This fails if a provider is installed already.
-    rustls::crypto::ring::default_provider().install_default().ok();
+    #[expect(deprecated, reason = "ring lacks only post-quantum key exchange, and is far smaller than AWS-LC")]
+    let _ = rustls::crypto::ring::default_provider().install_default();
     let mut http = Client::builder().timeout(TIMEOUT).redirect(Policy::none());
     if let Some(path) = &settings.ca {
         http = http.tls_certs_only(Certificate::from_pem_bundle(&types::read_pem(path, 1 << 20)?)?);

@@ -55,6 +55,7 @@ pub(crate) async fn serve() -> Result<(), ServeError> {
         return Err(ServeError::StartedByHand);
     }
     // This fails only if one is installed already.
+    #[expect(deprecated, reason = "ring lacks only post-quantum key exchange, and is far smaller than AWS-LC")]
     let _ = rustls::crypto::ring::default_provider().install_default();
     // Ctrl-C reaches the plugin too, which has to live on to report what it has created.
     let _ignored = signal(SignalKind::interrupt()).map_err(ServeError::Signals)?;

@@ -197,7 +197,7 @@ async fn warnings(config: &controller::Config) -> Vec<String> {
 
 /// The metric of the first end, in days.
 async fn days_left(metrics: std::net::SocketAddr) -> i64 {
-    let _ = rustls::crypto::ring::default_provider().install_default();
+    testbed::install_crypto_provider();
     let text = reqwest::get(format!("http://{metrics}/metrics")).await.unwrap().text().await.unwrap();
     let left = text.lines().find_map(|line| line.strip_prefix("site_controller_certificate_expires_in_seconds "));
     (left.unwrap().parse::<i64>().unwrap() + 43_200) / 86_400

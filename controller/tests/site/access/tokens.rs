@@ -59,7 +59,7 @@ async fn lists_hosts(channel: Channel, secret: &str) -> Code {
 }
 
 pub(crate) fn browser(site: &Guarded, pair: Option<&Pair>) -> reqwest::Client {
-    let _ = rustls::crypto::ring::default_provider().install_default();
+    testbed::install_crypto_provider();
     let ca = reqwest::Certificate::from_pem(site.ca.pem.as_bytes()).unwrap();
     let mut builder =
         reqwest::Client::builder().no_proxy().redirect(reqwest::redirect::Policy::none()).tls_certs_only([ca]);

@@ -13,7 +13,7 @@ use tonic::Code;
 use crate::support::{Daemon, config, dpu, eventually, healthy, start};
 
 async fn post(daemon: &Daemon, path: &str, body: String) -> (u16, Value) {
-    let _ = rustls::crypto::ring::default_provider().install_default();
+    testbed::install_crypto_provider();
     let client = reqwest::Client::builder().no_proxy().tls_certs_only([]).build().unwrap();
     let request = client.post(format!("{}/api/v1/{path}", daemon.url())).header("content-type", "application/json");
     let response = request.body(body).send().await.unwrap();

@@ -129,7 +129,7 @@ async fn operators_see_disks_and_wipes_as_text() {
     says(&daemon, "events --host host-1", &["forgot disk GONE shredded"]).await;
 
     let login = daemon.operators().await.login_to_page(PageLoginRequest {}).await.unwrap().into_inner();
-    let _ = rustls::crypto::ring::default_provider().install_default();
+    testbed::install_crypto_provider();
     let client = reqwest::Client::builder().no_proxy().build().unwrap();
     let page = client.get(format!("http://{}/hosts/host-1", login.address)).send().await.unwrap().text().await.unwrap();
     for words in ["PowerEdge XE9680", "=&lt;img/src=x&gt;", "nvme-sanitize-crypto", ": shredded"] {

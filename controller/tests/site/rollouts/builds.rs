@@ -1,5 +1,6 @@
 //! Builds of the agent are uploaded in parts, and count only with their digest.
 
+use data_encoding::HEXLOWER;
 use proto::{
     forge::{self, forge_server::Forge as _},
     site::{self, site_server::Site as _},
@@ -14,7 +15,7 @@ on_each_database!(only_a_whole_build_is_rolled_out_and_only_to_dpus_that_take_it
 
 async fn only_a_whole_build_is_rolled_out_and_only_to_dpus_that_take_it(database: &Database) {
     let site = Rolling::in_database(database.shared(), 4, 240.0).await;
-    let sha256 = format!("{:x}", Sha256::digest(b"\x7fELF\0\xff"));
+    let sha256 = HEXLOWER.encode(&Sha256::digest(b"\x7fELF\0\xff"));
     let upload = async |part, content: &[u8]| -> Result<(), Status> {
         let part = site::AgentBuildPart { sha256: sha256.clone(), part, parts: 2, content: content.into() };
         site.operators.upload_agent_build(Request::new(part)).await.map(drop)

@@ -136,7 +136,7 @@ impl Fault {
         }
         let stdout = self.says.clone().unwrap_or(own.stdout);
         if stdout.ends_with(QUESTION) {
-            Answer::says(stdout.as_str()).print()?;
+            let _ = Answer::says(stdout.as_str()).print()?;
             io::stdin().read_line(&mut String::new())?;
             return Ok(Answer { code: self.exit, ..Answer::default() });
         }

@@ -4,7 +4,7 @@
 
 use bmc::{Access as Bmc, BmcClient, BmcError, TaskState, UefiPasswords};
 use fleet::{HostRecord, config::password_from};
-use rustls::crypto::ring;
+use ring::rand::{SecureRandom as _, SystemRandom};
 use store::Store;
 
 use crate::{
@@ -178,7 +178,7 @@ const LETTERS: &[u8; 56] = b"ABCDEFGHJKLMNPQRSTUVWXYZabcdefghijkmnopqrstuvwxyz23
 const LENGTH: usize = 16;
 
 fn generate() -> Result<String, ActionError> {
-    let random = ring::default_provider().secure_random;
+    let random = SystemRandom::new();
     loop {
         let mut bytes = [0; 4 * LENGTH];
         random

@@ -199,7 +199,7 @@ fn read_port(
     };
     let is_routed = config.network_virtualization_type() == forge::VpcVirtualizationType::Fnn;
     let prefixes = |texts: &[String]| texts.iter().map(|text| parsed("prefix", text)).collect::<Result<Vec<_>, _>>();
-    let site_rules = Some(site_rules).filter(|_| config.relay_boot);
+    let site_rules = config.relay_boot.then_some(site_rules);
     Ok(ReportedPort {
         dpu_position,
         function: wire.virtual_function_id.map_or(PortFunction::Physical, PortFunction::Virtual),

@@ -112,7 +112,7 @@ impl Operations {
         let disk = disk.filter(|disk| record.system_disk().as_ref() != Some(disk));
         let has_log = !log.is_empty() && (is_installing || self.awaits_boot_report(record));
         let silent_attempt = match report {
-            Report::Installed { attempt } if is_silent => Some(attempt).filter(|_| !is_silent_system(record)),
+            Report::Installed { attempt } if is_silent && !is_silent_system(record) => Some(attempt),
             _ => None,
         };
         self.relayed_report(caller, record, report).await?;

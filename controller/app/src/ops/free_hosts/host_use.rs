@@ -40,7 +40,7 @@ impl Operations {
         let is_coming = self.is_coming(&record, &availability, outlook);
         let is_cleaning = self.queries.rules_of(&record).is_for(Purpose::PhaseCleaning, &record.life.state);
         if record.instance.is_some() || (is_coming && is_cleaning) {
-            HostUse::Releasing(Some(pool).filter(|_| is_coming))
+            HostUse::Releasing(is_coming.then_some(pool))
         } else if is_coming {
             HostUse::Busy(pool)
         } else {

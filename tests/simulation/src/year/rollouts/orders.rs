@@ -4,6 +4,7 @@ use std::{sync::Arc, time::Duration};
 
 use anyhow::{Context as _, Result};
 use controller::SiteFile;
+use data_encoding::HEXLOWER;
 use proto::{
     forge::TemplateSet,
     site::{
@@ -138,7 +139,7 @@ async fn request_for(site: &mut Site, files: &FleetFiles) -> Result<RolloutReque
 /// Uploads a build, and returns its digest.
 async fn upload(site: &mut Site, build: &Build) -> Result<String> {
     let content = build.content()?;
-    let sha256 = format!("{:x}", Sha256::digest(&content));
+    let sha256 = HEXLOWER.encode(&Sha256::digest(&content));
     let part = AgentBuildPart { sha256: sha256.clone(), part: 0, parts: 1, content };
     let operators = site.controller.operators.clone();
     site.request("the upload of a build", operators.upload_agent_build(Request::new(part))).await?;

@@ -317,7 +317,7 @@ fn unknown_revision(name: &str) -> Answer {
 
 /// Asks like NVUE. The end of input means no.
 fn asked(said: &str) -> Result<bool> {
-    Answer::says(format!("{said}Are you sure? [y/N] ")).print()?;
+    let _ = Answer::says(format!("{said}Are you sure? [y/N] ")).print()?;
     let mut line = String::new();
     io::stdin().read_line(&mut line)?;
     Ok(matches!(line.trim(), "y" | "Y" | "yes"))

@@ -16,7 +16,6 @@ use tokio_rustls::{
     TlsAcceptor,
     rustls::{
         ServerConfig,
-        crypto::ring,
         pki_types::{CertificateDer, PrivateKeyDer, pem::PemObject as _},
     },
     server::TlsStream,
@@ -40,7 +39,7 @@ pub async fn serve_nvue(dir: &DpuDir) -> Result<String> {
     dir.write("password", &format!("{PASSWORD}\n"))?;
     let certificate = CertificateDer::from_pem_slice(signed.cert.pem().as_bytes())?.into_owned();
     let key = PrivateKeyDer::from_pem_slice(signed.signing_key.serialize_pem().as_bytes())?;
-    let config = ServerConfig::builder_with_provider(Arc::new(ring::default_provider()))
+    let config = ServerConfig::builder_with_provider(Arc::new(crate::crypto::crypto_provider()))
         .with_safe_default_protocol_versions()?
         .with_no_client_auth()
         .with_single_cert(vec![certificate], key)?;
