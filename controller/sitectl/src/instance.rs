@@ -32,7 +32,7 @@ use self::{
     details::INSTANCE,
     lookup::{by_id, find},
     os::OsArgs,
-    update::{Update, installs_at_every_boot},
+    update::Update,
     view::View,
 };
 use crate::{
@@ -265,7 +265,7 @@ pub(crate) async fn run(
             let id = instance.id.clone().unwrap_or_default();
             let system = os.read(&mut controller, &reference.tenant).await?;
             if consent.is_needed() {
-                let installs = reinstall || os.every_boot.unwrap_or_else(|| installs_at_every_boot(&instance));
+                let installs = reinstall || os.every_boot.unwrap_or_else(|| view::installs_at_every_boot(&instance));
                 confirm_instance(&mut controller, &instance, &reboot_effect(&instance, installs, apply_updates))
                     .await?;
             }

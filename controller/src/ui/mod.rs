@@ -14,6 +14,7 @@ mod command;
 mod cookie;
 mod driver;
 mod expected;
+mod forms;
 mod frame;
 mod index;
 mod list;
@@ -50,8 +51,8 @@ use tonic::Status;
 use types::printable;
 
 use self::{
-    actions::forms::Forms,
     admission::Visitor,
+    forms::Forms,
     frame::Frame,
     route::{ACTION_PATH, Filters, Route, SIGN_IN_PATH},
     view::View,

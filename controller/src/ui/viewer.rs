@@ -4,8 +4,8 @@ use axum::response::{Html, IntoResponse as _, Response};
 use tonic::Status;
 
 use super::{
-    actions::forms::Forms,
     admission::{Admission, Operator, Visitor},
+    forms::Forms,
     frame::{self, Frame},
     pages,
     route::{Route, SIGN_IN_PATH, link},

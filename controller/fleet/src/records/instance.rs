@@ -147,6 +147,9 @@ impl Instance {
     /// An instance that was created as a server has this label, with the name in that request.
     pub const SERVER_LABEL: &str = "rackgate/order";
 
+    /// A server in a placement group has this label, with the group's name.
+    pub const PLACEMENT_GROUP_LABEL: &str = "rackgate/placement-group";
+
     /// Returns true if it was created as a server, which its tenant finds by name.
     pub(crate) fn is_server(&self) -> bool {
         self.metadata.labels.iter().any(|label| label.key == Self::SERVER_LABEL)

@@ -9,6 +9,7 @@ use super::{
     lookup::{find, id_of, tenant_of},
     network::NetworkArgs,
     os::{OsArgs, System},
+    view::installs_at_every_boot,
 };
 use crate::{
     connect::{Controller, heeded_except},
@@ -88,11 +89,6 @@ pub(super) async fn send(
     let response = controller.site.update_server(request).await.map_err(controller.failure())?;
     heeded_except(response, &system.shown_doubts);
     Ok(())
-}
-
-pub(super) fn installs_at_every_boot(instance: &forge::Instance) -> bool {
-    let os = instance.config.as_ref().and_then(|config| config.os.as_ref());
-    os.is_some_and(|os| os.run_provisioning_instructions_on_every_boot)
 }
 
 /// Says what a request takes from a running instance, if anything. The worst comes first.

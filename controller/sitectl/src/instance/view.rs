@@ -171,9 +171,14 @@ fn nico_state(instance: &Instance) -> String {
     tenant.map_or(TenantState::Invalid, |tenant| tenant.state()).as_str_name().to_lowercase()
 }
 
+pub(super) fn installs_at_every_boot(instance: &Instance) -> bool {
+    let os = instance.config.as_ref().and_then(|config| config.os.as_ref());
+    os.is_some_and(|os| os.run_provisioning_instructions_on_every_boot)
+}
+
 impl View {
     pub(crate) fn new(instance: Instance, host: Option<&HostSummary>) -> Self {
-        let every_boot = super::update::installs_at_every_boot(&instance);
+        let every_boot = installs_at_every_boot(&instance);
         let state = nico_state(&instance);
         let actual_state = state_of(&instance);
         let machine_id = instance.machine_id.unwrap_or_default().id;

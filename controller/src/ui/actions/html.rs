@@ -3,8 +3,8 @@
 use maud::{Markup, html};
 use tonic::Status;
 
-use super::forms::Form;
 use crate::ui::{
+    forms::{Form, MAX_REASON_CHARS},
     parts::message,
     proposal::Proposal,
     route::{ACTION_PATH, link},
@@ -21,7 +21,7 @@ pub(super) fn first_step(secret: &str, form: &Form, fault: Option<&str>) -> Mark
             (delay(proposal))
             form.action method="post" action=(target(proposal)) {
                 input type="hidden" name="form" value=(secret);
-                label { span { "Reason" } input name="reason" required maxlength=(super::MAX_REASON_CHARS) autofocus; }
+                label { span { "Reason" } input name="reason" required maxlength=(MAX_REASON_CHARS) autofocus; }
                 button { @if proposal.harm.is_some() { "Continue" } @else { (proposal.action.label()) } }
                 (way_back(proposal, "Cancel"))
             }

@@ -18,7 +18,6 @@
 //! 5. The result stays with the form, and is the answer to each repeat.
 
 mod carry_out;
-pub(super) mod forms;
 mod html;
 
 use std::{
@@ -37,9 +36,9 @@ use maud::Markup;
 use tonic::{Code, Status};
 use types::Timestamp;
 
-use self::forms::Form;
 use super::{
     admission::{Operator, Visitor},
+    forms::{Form, MAX_REASON_CHARS},
     frame::http_status,
     proposal::{Action, Proposal},
     route::{Filters, link},
@@ -47,8 +46,6 @@ use super::{
 };
 use crate::listen::PeerInfo;
 
-/// The API keeps no longer reason either.
-const MAX_REASON_CHARS: usize = 500;
 const MAX_FORM_BYTES: usize = 16 * 1024;
 const FORM_PATIENCE: Duration = Duration::from_secs(10);
 

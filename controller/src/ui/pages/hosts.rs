@@ -130,7 +130,7 @@ impl Row for ListedHost {
         heads: &["Host", "State", "Entered", "Type", "GPUs", "Power", "Rack", "Tenant", "DPUs ready", "Reason"],
         fields: &[
             ("state", "State", "a state or a group"),
-            ("alert", "Alert", "Leak"),
+            ("alert", "Alert", "its name"),
             ("selector", "Selector", "name=host-1 or rack=r7"),
             ("rack", "Rack", ""),
             ("tenant", "Tenant", ""),

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, sync::Arc};
 
-use fleet::{HostRecord, Reservation, SiteCache, TenantName, Used, hardware::HardwareSummary};
+use fleet::{HostRecord, Instance, Reservation, SiteCache, TenantName, Used, hardware::HardwareSummary};
 use proto::forge::{self, instance_operating_system_config::Variant};
 use types::Timestamp;
 
@@ -14,7 +14,6 @@ use crate::{
     ops::{
         context::Operations,
         infiniband::has_ports_for,
-        servers::labels::{PLACEMENT_GROUP, label},
         vacancies::{Horizon, Pool, host_type, rack_of},
     },
     rule_packs::{Availability, is_reserved_against},
@@ -94,6 +93,10 @@ pub(super) fn ledger_with_rentals(
         }
     }
     ledger
+}
+
+fn is_in_placement_group(instance: &Instance) -> bool {
+    instance.metadata.labels.iter().any(|label| label.key == Instance::PLACEMENT_GROUP_LABEL)
 }
 
 fn one_host(record: &HostRecord) -> Hosts<'_> {
@@ -178,7 +181,7 @@ impl<'a> Offer<'a> {
         let mut racks = BTreeSet::new();
         for other in BTreeSet::from_iter(unmet.map(|(one, _)| &one.tenant)) {
             for record in self.site.hosts_using(Used::Tenant(other)) {
-                if record.instance.as_ref().is_some_and(|instance| label(instance, PLACEMENT_GROUP).is_some()) {
+                if record.instance.as_ref().is_some_and(is_in_placement_group) {
                     racks.insert((host_type(&record).to_owned(), rack_of(&record).to_owned()));
                 }
             }

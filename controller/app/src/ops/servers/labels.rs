@@ -20,13 +20,13 @@ pub(super) const SAME: &str = "rackgate/same";
 /// This label holds the request's `beside`.
 pub(super) const BESIDE: &str = "rackgate/beside";
 /// This label holds the request's `placement_group`.
-pub(in crate::ops) const PLACEMENT_GROUP: &str = "rackgate/placement-group";
+pub(super) const PLACEMENT_GROUP: &str = Instance::PLACEMENT_GROUP_LABEL;
 /// This label holds the stated size of its placement group.
 pub(super) const PLACEMENT_GROUP_SIZE: &str = "rackgate/placement-group-size";
 /// A server has this label if its request has described the interfaces in full.
 pub(super) const GIVEN_NETWORK: &str = "rackgate/network";
 /// Returns the value of an instance's label. A label without a value reads as empty.
-pub(in crate::ops) fn label<'a>(instance: &'a Instance, key: &str) -> Option<&'a str> {
+pub(super) fn label<'a>(instance: &'a Instance, key: &str) -> Option<&'a str> {
     let found = instance.metadata.labels.iter().find(|label| label.key == key)?;
     Some(found.value.as_deref().unwrap_or_default())
 }

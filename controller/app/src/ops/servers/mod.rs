@@ -28,7 +28,7 @@ mod create;
 mod errors;
 mod existing;
 pub(super) mod find;
-pub(super) mod labels;
+mod labels;
 mod list;
 mod neighbours;
 mod order;

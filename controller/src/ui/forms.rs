@@ -16,11 +16,14 @@ use crate::{access::new_secret, ui::proposal::Proposal};
 /// A form can be sent for so long after it was opened.
 const FORM_TIME: Duration = Duration::from_secs(15 * 60);
 
+/// The API keeps no longer reason either.
+pub(super) const MAX_REASON_CHARS: usize = 500;
+
 /// A new form beyond this limit ends its operator's oldest.
 const MAX_PER_OPERATOR: usize = 100;
 
 #[derive(Default)]
-pub(in crate::ui) struct Forms(Mutex<VecDeque<Arc<Form>>>);
+pub(super) struct Forms(Mutex<VecDeque<Arc<Form>>>);
 
 pub(super) struct Form {
     hash: [u8; 32],
