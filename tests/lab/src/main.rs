@@ -35,6 +35,9 @@ use std::{path::PathBuf, process::ExitCode, time::Duration};
 
 use anyhow::{Context as _, Result, ensure};
 use clap::Parser;
+// The tests depend on this crate only for the features that it turns on.
+#[cfg(test)]
+use features as _;
 use testbed::{Binaries, workspace};
 
 use self::options::Options;
