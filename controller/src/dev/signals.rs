@@ -37,13 +37,17 @@ impl Signals {
     }
 
     pub(super) async fn next(&mut self) -> Request {
+        self.wait(true).await
+    }
+
+    async fn wait(&mut self, takes_user_signals: bool) -> Request {
         loop {
             tokio::select! {
                 biased;
                 _ = self.interrupt.recv() => return Request::End,
                 _ = self.terminate.recv() => return Request::End,
-                _ = self.first_user.recv() => return Request::StopController,
-                _ = self.second_user.recv() => return Request::StartController,
+                _ = self.first_user.recv(), if takes_user_signals => return Request::StopController,
+                _ = self.second_user.recv(), if takes_user_signals => return Request::StartController,
                 // The controller reloads its rules then. But if the terminal was closed, nobody can press Ctrl-C.
                 _ = self.hangup.recv() => if self.had_terminal && !io::stdout().is_terminal() {
                     return Request::End;
@@ -52,8 +56,8 @@ impl Signals {
         }
     }
 
-    /// Waits for a request to end, and ignores others.
+    /// Waits for a request to end, and leaves others for [`Self::next`].
     pub(super) async fn end(&mut self) {
-        while self.next().await != Request::End {}
+        self.wait(false).await;
     }
 }
