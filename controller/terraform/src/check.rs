@@ -13,7 +13,7 @@ use serde_json::Value as Json;
 
 use crate::{
     error::{Error, Result, with_causes},
-    object::{Object, items, text},
+    object::{Object, text},
     plan::Warning,
     state::Predecessor,
 };
@@ -40,6 +40,13 @@ impl Step<'_> {
 /// The type and the name of a resource.
 type Key = (&'static str, String);
 
+const SERVER: &str = "rackgate_server";
+const VPC: &str = "rackgate_vpc";
+
+fn name_of_type<'a>(keys: &'a BTreeSet<Key>, type_name: &str) -> Option<&'a str> {
+    keys.iter().find(|(of_type, _)| *of_type == type_name).map(|(_, name)| name.as_str())
+}
+
 /// What the provider has seen of all resources in this run.
 #[derive(Default)]
 pub(crate) struct Run(Mutex<Seen>);
@@ -56,43 +63,61 @@ struct Seen {
     given_up: BTreeSet<Key>,
     /// The plan replaces the resources with these names.
     replaced: BTreeSet<Key>,
-    /// Successors name these, which exist already. The map has one such successor for each.
+    /// Successors or VPCs name these, which exist already. The map has one such user for each.
     needed: BTreeMap<Key, String>,
     /// The site has accepted these checks of the VPCs that the plan creates, by name.
     new_vpcs: BTreeMap<String, Json>,
+    /// The plan gives these prefixes to these VPCs. Where the list is empty, the site chooses one.
+    new_prefixes: BTreeMap<String, Vec<IpNet>>,
     /// This is one of the servers that the plan replaces.
     successor: Option<String>,
     /// This is one of them that leaves its VPC out, and so needs its tenant to have only one.
     successor_without_vpc: Option<String>,
-    /// The site would refuse one of the plan's new VPCs or addresses, for this reason.
-    network_refusal: Option<String>,
+    /// The site would refuse a step on which a successor may depend, for this reason.
+    refusal: Option<String>,
 }
 
 impl Seen {
-    /// Refuses a plan whose new networks could leave a successor without its own. The provider cannot see which values a
-    /// server takes from them, nor which of two would get what there is.
-    fn check_networks_of_successors(&self) -> Result<()> {
-        if let (Some(successor), Some(refusal)) = (&self.successor, &self.network_refusal) {
-            return Err(Error::Contradiction(format!(
-                "the plan replaces the server `{successor}`, while {refusal}. Correct that, or apply the networks first"
-            )));
+    /// Returns a server that the plan replaces, or else one that it creates while it deletes another.
+    fn successor(&self) -> Option<&str> {
+        let renamed = name_of_type(&self.given_up, SERVER).and(name_of_type(&self.created, SERVER));
+        self.successor.as_deref().or(renamed)
+    }
+
+    /// Refuses a plan whose other steps could leave a successor without what it needs. The provider cannot see which values
+    /// a server takes from them, nor which of two would get what there is.
+    fn check_successors(&self) -> Result<()> {
+        let Some(successor) = self.successor() else { return Ok(()) };
+        let refuse = |why: String| Err(Error::Contradiction(why));
+        if let Some(refusal) = &self.refusal {
+            return refuse(format!(
+                "the plan deletes a server and creates `{successor}`, while {refusal}. Correct that, or change the two in \
+                 separate applies"
+            ));
         }
-        if let Some(successor) = &self.successor_without_vpc
-            && self.created.iter().any(|(type_name, _)| *type_name == "rackgate_vpc")
+        if self.new_prefixes.len() > 1
+            && let Some((vpc, _)) = self.new_prefixes.iter().find(|(_, prefixes)| prefixes.is_empty())
         {
-            return Err(Error::Contradiction(format!(
-                "the plan creates a VPC, so the successor `{successor}` has to name its own: set its `vpc`"
-            )));
+            return refuse(format!(
+                "the plan deletes a server and creates `{successor}`, while the VPC `{vpc}` could take a prefix that another \
+                 VPC of the plan needs: set its `prefixes`, or apply the VPCs first"
+            ));
         }
-        Ok(())
+        let changes_vpcs = name_of_type(&self.created, VPC).or(name_of_type(&self.given_up, VPC)).is_some();
+        match &self.successor_without_vpc {
+            Some(successor) if changes_vpcs => refuse(format!(
+                "the plan creates or deletes a VPC, so the successor `{successor}` has to name its own: set its `vpc`"
+            )),
+            _ => Ok(()),
+        }
     }
 
     fn check_not_given_up(&self, key: &Key) -> Result<()> {
         let (type_name, name) = key;
         match self.needed.get(key) {
-            Some(user) if self.given_up.contains(key) && !self.new_names.contains(key) => Err(Error::Contradiction(
-                format!("the successor `{user}` names the {type_name} `{name}`, which this plan deletes"),
-            )),
+            Some(user) if self.given_up.contains(key) && !self.new_names.contains(key) => {
+                Err(Error::Contradiction(format!("`{user}` names the {type_name} `{name}`, which this plan deletes")))
+            }
             _ => Ok(()),
         }
     }
@@ -133,9 +158,7 @@ impl Run {
             return Err(Error::Contradiction(format!("two resources of the type {type_name} get the name `{name}`")));
         }
         self.seen().check_not_moved(&key)?;
-        if type_name == "rackgate_vpc" {
-            self.seen().check_networks_of_successors()?;
-        }
+        self.seen().check_successors()?;
         if let Step::Replacement { predecessor, .. } = step {
             self.seen().replaced.insert((type_name, predecessor.name.clone()));
         }
@@ -159,15 +182,19 @@ impl Run {
         if leaves_vpc_out {
             seen.successor_without_vpc = Some(name.to_owned());
         }
-        seen.check_networks_of_successors()
+        seen.check_successors()
     }
 
-    /// Passes on the site's answer about a new VPC or address, but makes a refusal an error in a plan with a successor.
-    pub(crate) fn judge_network(&self, title: &str, answer: Result<Option<String>>) -> Result<Option<String>> {
+    /// Passes on the site's answer about a step, but makes a refusal an error in a plan with a successor.
+    pub(crate) fn judge_beside_successors(
+        &self,
+        title: &str,
+        answer: Result<Option<String>>,
+    ) -> Result<Option<String>> {
         if let Err(refusal @ Error::Refused { .. }) = &answer {
             let mut seen = self.seen();
-            seen.network_refusal = Some(format!("{title} cannot be created now: {refusal}"));
-            seen.check_networks_of_successors()?;
+            seen.refusal = Some(format!("the site would refuse {title}: {refusal}"));
+            seen.check_successors()?;
         }
         answer
     }
@@ -196,19 +223,18 @@ impl Run {
         let mut seen = self.seen();
         seen.given_up.insert(key.clone());
         seen.check_not_moved(&key)?;
+        seen.check_successors()?;
         seen.check_not_given_up(&key)
     }
 
-    /// Notes that a successor names a resource, and refuses it if the apply would leave none of that name.
-    pub(crate) fn note_need(&self, successor: &str, type_name: &'static str, name: &str) -> Result<()> {
+    /// Notes that a successor or a VPC names a resource, and refuses it if the apply would leave none of that name.
+    pub(crate) fn note_need(&self, user: &str, type_name: &'static str, name: &str) -> Result<()> {
         let key = (type_name, name.to_owned());
         let mut seen = self.seen();
         if let Some(refusal) = seen.doubtful.get(&key) {
-            return Err(Error::Contradiction(format!(
-                "the successor `{successor}` needs the {type_name} `{name}`, but {refusal}"
-            )));
+            return Err(Error::Contradiction(format!("`{user}` needs the {type_name} `{name}`, but {refusal}")));
         }
-        seen.needed.insert(key.clone(), successor.to_owned());
+        seen.needed.insert(key.clone(), user.to_owned());
         seen.check_not_given_up(&key)
     }
 
@@ -217,21 +243,23 @@ impl Run {
         self.seen().replaced.contains(&(type_name, name.to_owned()))
     }
 
-    /// Notes a VPC that the site would accept, and refuses it if another new one has one of its addresses.
-    pub(crate) fn note_new_vpc(&self, name: &str, check: Json) -> Result<()> {
-        let prefixes = |check: &Json| -> Vec<IpNet> {
-            items(&check["vpc"]["prefixes"]).iter().filter_map(|prefix| text(prefix).parse().ok()).collect()
-        };
+    /// Notes the prefixes that a VPC gets, and refuses them if another VPC gets one of their addresses.
+    pub(crate) fn note_new_prefixes(&self, name: &str, prefixes: &[Json]) -> Result<()> {
+        let prefixes: Vec<IpNet> = prefixes.iter().filter_map(|prefix| text(prefix).parse().ok()).collect();
         let mut seen = self.seen();
-        for (other, of_other) in seen.new_vpcs.iter().filter(|(other, _)| *other != name) {
-            let theirs = prefixes(of_other);
-            let overlaps = |own: &IpNet| theirs.iter().any(|their| their.contains(own) || own.contains(their));
-            if let Some(shared) = prefixes(&check).into_iter().find(overlaps) {
-                return Err(Error::Contradiction(format!("the new VPCs `{name}` and `{other}` overlap in {shared}")));
+        for (other, theirs) in seen.new_prefixes.iter().filter(|(other, _)| *other != name) {
+            let overlaps = |own: &&IpNet| theirs.iter().any(|their| their.contains(*own) || own.contains(their));
+            if let Some(shared) = prefixes.iter().find(overlaps) {
+                return Err(Error::Contradiction(format!("the VPCs `{name}` and `{other}` would overlap in {shared}")));
             }
         }
-        seen.new_vpcs.insert(name.to_owned(), check);
-        Ok(())
+        seen.new_prefixes.insert(name.to_owned(), prefixes);
+        seen.check_successors()
+    }
+
+    /// Notes the check of a new VPC that the site would accept.
+    pub(crate) fn note_new_vpc(&self, name: &str, check: Json) {
+        self.seen().new_vpcs.insert(name.to_owned(), check);
     }
 
     /// Returns the check of a VPC that this run will create.
@@ -305,9 +333,9 @@ mod tests {
     fn a_successor_is_not_planned_beside_a_network_that_could_leave_it_without_its_own() {
         let is_contradiction = |answer: Result<Option<String>>| matches!(answer, Err(Error::Contradiction(_)));
         let run = Run::default();
-        assert!(!is_contradiction(run.judge_network("it", shortage())));
+        assert!(!is_contradiction(run.judge_beside_successors("it", shortage())));
         assert!(run.note_successor("web", false).is_err());
-        assert!(is_contradiction(run.judge_network("it", shortage())));
+        assert!(is_contradiction(run.judge_beside_successors("it", shortage())));
 
         let run = Run::default();
         run.note_successor("web", true).unwrap();
@@ -316,12 +344,27 @@ mod tests {
     }
 
     #[test]
-    fn two_new_vpcs_cannot_share_addresses() {
-        let with = |prefix: &str| serde_json::json!({"vpc": {"prefixes": [prefix]}});
+    fn two_vpcs_cannot_get_the_same_addresses() {
         let run = Run::default();
-        run.note_new_vpc("one", with("10.0.0.0/23")).unwrap();
-        run.note_new_vpc("two", with("10.0.2.0/24")).unwrap();
-        assert!(run.note_new_vpc("three", with("10.0.1.0/24")).is_err());
+        run.note_new_prefixes("one", &["10.0.0.0/23".into()]).unwrap();
+        run.note_new_prefixes("two", &["10.0.2.0/24".into()]).unwrap();
+        assert!(run.note_new_prefixes("three", &["10.0.1.0/24".into()]).is_err());
+    }
+
+    #[test]
+    fn beside_a_successor_the_site_chooses_a_prefix_only_if_no_other_vpc_gets_one() {
+        let run = Run::default();
+        run.note_successor("web", false).unwrap();
+        run.note_new_prefixes("chosen", &[]).unwrap();
+        assert!(run.note_new_prefixes("named", &["10.0.2.0/24".into()]).is_err());
+    }
+
+    #[test]
+    fn a_new_server_beside_a_deleted_one_counts_as_its_successor() {
+        let run = Run::default();
+        run.note_step(SERVER, "new", Step::Creation).unwrap();
+        assert!(matches!(run.judge_beside_successors("it", shortage()), Err(Error::Refused { .. })));
+        assert!(run.note_deletion(SERVER, "old").is_err());
     }
 
     #[test]

@@ -34,6 +34,7 @@ impl Operations {
                 Box::pin(self.put_image_detailed(caller, image)).await?;
             }
             Request::Vpc(vpc) => Box::pin(self.check_vpc(caller, &vpc, premises)).await?,
+            Request::VpcUpdate(update) => drop(Box::pin(self.update_vpc_detailed(caller, &update)).await?),
             Request::SecurityGroup(group) => drop(Box::pin(self.put_security_group_detailed(caller, group)).await?),
             Request::SshKey(key) => drop(Box::pin(self.put_ssh_key_detailed(caller, key)).await?),
             Request::PublicAddress(address) => drop(Box::pin(self.create_public_address(caller, &address)).await?),

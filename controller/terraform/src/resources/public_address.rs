@@ -69,7 +69,7 @@ impl Resource for PublicAddress {
             Ok(warning) => self.check_quota_for_all(api, run).await.map(|()| warning),
             refused => refused,
         };
-        run.judge_network(&format!("the public address `{}`", config.text("name")), answer)
+        run.judge_beside_successors(&format!("the public address `{}`", config.text("name")), answer)
     }
 
     async fn read(&self, api: &Api, id: &str) -> Result<Option<Object>> {

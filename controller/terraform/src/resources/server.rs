@@ -46,15 +46,28 @@ struct Releases {
     by_group: BTreeMap<String, String>,
     /// The map has the ids of those without a group, by name.
     single: BTreeMap<String, String>,
+    /// One of them was in a placement group or had `same`, so its successor may have no choice of racks.
+    has_bound_server: bool,
     last_at: Option<Instant>,
 }
 
 impl Releases {
+    /// Notes a release. `server` is `None` if the site no longer had it.
+    fn note(&mut self, id: &str, server: Option<&Object>) {
+        self.last_at = Some(Instant::now());
+        let Some(server) = server else { return };
+        self.has_bound_server |= !server.text("placement_group").is_empty() || !server.text("same").is_empty();
+        match server.text("placement_group") {
+            "" => self.single.insert(server.text("name").to_owned(), id.to_owned()),
+            group => self.by_group.insert(group.to_owned(), id.to_owned()),
+        };
+    }
+
     /// Returns the id of the server to whose rack a new one should go. One without a group may go anywhere, unless it could
-    /// take a host that a group has released for its own successors.
+    /// take the only host that suits another successor.
     fn predecessor_of(&self, planned: &Object) -> Option<&String> {
         match planned.text("placement_group") {
-            "" if self.by_group.is_empty() => None,
+            "" if !self.has_bound_server => None,
             "" => self.single.get(planned.text("name")).or_else(|| self.single.values().next()),
             group => self.by_group.get(group),
         }
@@ -187,14 +200,7 @@ impl Resource for Server {
             api.delete(&[PATH, id]).await?;
         }
         // The site finishes the release by itself, and the server stands in nobody's way meanwhile.
-        let mut releases = self.releases();
-        releases.last_at = Some(Instant::now());
-        if let Some(server) = released {
-            match server.text("placement_group") {
-                "" => releases.single.insert(server.text("name").to_owned(), id.to_owned()),
-                group => releases.by_group.insert(group.to_owned(), id.to_owned()),
-            };
-        }
+        self.releases().note(id, released.as_ref());
         Ok(())
     }
 }
@@ -253,4 +259,21 @@ fn to_attributes(mut server: Object) -> Object {
     server.set("image", installed.text("image"));
     server.set("installed_ssh_keys", installed.get("ssh_keys").clone());
     server
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_successor_returns_to_its_rack_only_beside_one_that_is_bound_to_a_rack() {
+        let free: Object = json!({"name": "free"}).into();
+        for bound in [json!({"name": "x", "same": "rack=r1"}), json!({"name": "x", "placement_group": "x"})] {
+            let mut releases = Releases::default();
+            releases.note("1", Some(&free));
+            assert_eq!(releases.predecessor_of(&free), None);
+            releases.note("2", Some(&bound.into()));
+            assert_eq!(releases.predecessor_of(&free).unwrap(), "1");
+        }
+    }
 }

@@ -77,6 +77,10 @@ impl PlannedServers {
                     "this server could take the place of a successor in the same plan: {refusal}"
                 )))
             }
+            // No deletion in this plan would end such a refusal.
+            Err(refusal) if refusal.has_reason("unknown_name") && matches!(step, Step::Creation) => {
+                run.judge_beside_successors(&format!("the server `{}`", config.text("name")), Err(refusal))
+            }
             answer => answer,
         }
     }

@@ -1,6 +1,7 @@
 //! A VPC.
 
 use async_trait::async_trait;
+use reqwest::StatusCode;
 use serde_json::{Value as Json, json};
 
 use crate::{
@@ -16,9 +17,11 @@ use crate::{
         Type::{Text, TextList, TextMap},
         members, same_in_any_case, same_in_any_order,
     },
+    state::Predecessor,
 };
 
 const PATH: &str = "vpcs";
+const GROUP_TYPE: &str = "rackgate_security_group";
 const CREATED_WITH: &[&str] = &["name", "prefixes", "virtualization", "nameservers", "domain", "labels"];
 const SCHEMA: &[Attribute] = &[
     ID,
@@ -58,21 +61,16 @@ impl Resource for Vpc {
     }
 
     async fn check(&self, api: &Api, run: &Run, step: Step<'_>, config: &Object) -> Result<Option<String>> {
-        if matches!(step, Step::Update { .. }) || config.is_unknown("prefixes") {
-            return Ok(None);
-        }
-        let mut check = json!({"vpc": config.body(CREATED_WITH)});
-        if let Step::Replacement { predecessor, .. } = step {
-            check["replaced_vpc"] = predecessor.id.as_str().into();
-        }
-        let name = config.text("name");
-        let answer = api.check_on_premises(&check).await;
-        let warning = match step {
-            Step::Replacement { predecessor, .. } => answer?.or(warn_of_instances(api, &predecessor.name).await?),
-            _ => run.judge_network(&format!("the VPC `{name}`"), answer)?,
+        let title = format!("the VPC `{}`", config.text("name"));
+        let answer = async {
+            check_group(api, run, step, config).await?;
+            match step {
+                Step::Update { prior } => check_update(api, run, prior, config).await,
+                Step::Creation => check_creation(api, run, None, config).await,
+                Step::Replacement { predecessor, .. } => check_creation(api, run, Some(predecessor), config).await,
+            }
         };
-        run.note_new_vpc(name, check)?;
-        Ok(warning)
+        run.judge_beside_successors(&title, answer.await)
     }
 
     async fn read(&self, api: &Api, id: &str) -> Result<Option<Object>> {
@@ -104,9 +102,7 @@ impl Resource for Vpc {
             body.insert("clear_nameservers".to_owned(), true.into());
         }
         if change.changes("prefixes") {
-            let known = items(change.prior.get("prefixes"));
-            let added = items(planned.get("prefixes")).iter().filter(|prefix| !known.contains(prefix));
-            body.insert("add_prefixes".to_owned(), added.cloned().collect());
+            body.insert("add_prefixes".to_owned(), added_prefixes(&change.prior, planned).into());
         }
         if body.is_empty() {
             return self.read(api, change.id()).await?.ok_or_else(|| Error::Missing(change.id().to_owned()));
@@ -117,6 +113,65 @@ impl Resource for Vpc {
     async fn delete(&self, api: &Api, id: &str, _fault: Option<&str>) -> Result<()> {
         api.delete(&[PATH, id]).await
     }
+}
+
+async fn check_creation(
+    api: &Api,
+    run: &Run,
+    predecessor: Option<&Predecessor>,
+    config: &Object,
+) -> Result<Option<String>> {
+    if config.is_unknown("prefixes") {
+        return Ok(None);
+    }
+    let mut check = json!({"vpc": config.body(CREATED_WITH)});
+    if let Some(predecessor) = predecessor {
+        check["replaced_vpc"] = predecessor.id.as_str().into();
+    }
+    let warning = api.check_on_premises(&check).await?;
+    run.note_new_prefixes(config.text("name"), items(config.get("prefixes")))?;
+    run.note_new_vpc(config.text("name"), check);
+    match predecessor {
+        Some(predecessor) if warning.is_none() => warn_of_instances(api, &predecessor.name).await,
+        _ => Ok(warning),
+    }
+}
+
+async fn check_update(api: &Api, run: &Run, prior: &Object, config: &Object) -> Result<Option<String>> {
+    let added = added_prefixes(prior, config);
+    let mut update = config.body(&["nameservers", "domain", "labels"]);
+    update.insert("vpc".to_owned(), prior.get("id").clone());
+    update.insert("add_prefixes".to_owned(), added.clone().into());
+    let warning = api.check("vpc_update", update).await?;
+    if !added.is_empty() {
+        run.note_new_prefixes(config.text("name"), &added)?;
+    }
+    Ok(warning)
+}
+
+fn added_prefixes(prior: &Object, wanted: &Object) -> Vec<Json> {
+    let known = items(prior.get("prefixes"));
+    items(wanted.get("prefixes")).iter().filter(|prefix| !known.contains(prefix)).cloned().collect()
+}
+
+/// Refuses a security group that will not exist. The apply sets it by a request of its own, once the VPC is there.
+async fn check_group(api: &Api, run: &Run, step: Step<'_>, config: &Object) -> Result<()> {
+    let group = config.text("security_group");
+    let is_kept = matches!(step, Step::Update { prior } if prior.text("security_group") == group);
+    if group.is_empty() || is_kept {
+        return Ok(());
+    }
+    run.note_need(config.text("name"), GROUP_TYPE, group)?;
+    if run.will_create(GROUP_TYPE, group)
+        || api.get(&["security-groups", group]).await?.is_some_and(|it| is_active(&it))
+    {
+        return Ok(());
+    }
+    Err(Error::Refused {
+        status: StatusCode::NOT_FOUND,
+        reason: "unknown_name".to_owned(),
+        message: format!("there is no security group `{group}`"),
+    })
 }
 
 /// Names the instances of a VPC that is replaced. OpenTofu never tells a provider that a plan is complete, so the provider

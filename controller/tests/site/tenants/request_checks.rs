@@ -88,6 +88,23 @@ async fn a_placement_group_takes_no_rack_that_is_too_small() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_check_of_a_vpcs_update_answers_as_the_update_would_and_stores_nothing() {
+    let market = Market::start().await;
+    let acme = &market.acme;
+    acme.must("POST vpcs", json!({ "name": "one", "prefixes": ["10.64.1.0/30"] })).await;
+    acme.must("POST vpcs", json!({ "name": "two", "prefixes": ["10.64.1.4/30"] })).await;
+    let before = acme.get("vpcs/one").await;
+    let good = json!({ "vpc": "one", "add_prefixes": ["10.64.1.8/30"], "domain": "lab.example" });
+    assert_eq!(check(acme, "vpc_update", good).await, "accepted");
+    assert_eq!(acme.get("vpcs/one").await, before);
+    for mut update in [json!({ "add_prefixes": ["10.64.1.4/30"] }), json!({ "domain": "bad domain" })] {
+        let refusal = acme.refusal("PATCH vpcs/one", update.clone()).await;
+        update["vpc"] = "one".into();
+        assert_eq!(check(acme, "vpc_update", update).await, refusal);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_successor_counts_on_the_address_and_the_prefix_of_its_predecessor_unless_its_release_will_be_held() {
     let market = Market::start().await;
     let Market { acme, operator, .. } = &market;
