@@ -62,8 +62,8 @@ async fn under_lock(
         tokio::time::sleep(delay).await;
         entry.held_back(DriverState::Paused);
         while tokio::time::timeout(PAUSED_PASS, store.until_resumed()).await.is_err() {
-            if let Err(error) = paused.carry_out_power_ons().await {
-                warn!(%error, "the paused site cannot turn hosts on");
+            if let Err(error) = paused.carry_out_power_orders().await {
+                warn!(%error, "the paused site cannot switch the power of hosts");
             }
         }
         entry.began(Some(sweep));

@@ -174,6 +174,12 @@ async fn a_recovery_neither_reopens_a_partition_nor_guesses_an_adopted_instances
     assert!(!site.must("resume")?.contains("OPENS"));
 
     reach(&site, "later", "ready", &[]).await?;
+    let usage: serde_json::Value = serde_json::from_str(&site.must("tenant usage --from 2020-01-01 -o json")?)?;
+    let of_later = usage.as_array().and_then(|all| all.iter().find(|record| record["name"] == "later"));
+    assert!(
+        of_later.is_some_and(|record| record["first_ready_at"].as_str().is_some_and(|at| !at.is_empty())),
+        "{usage}"
+    );
     let (is_accepted, said) = site.sitectl(&format!("instance reinstall later {image}"))?;
     assert!(!is_accepted && said.contains("--disk serial="), "{said}");
     site.must(&format!("instance reinstall later {image} --disk serial=SIM000004D0"))?;
@@ -192,6 +198,17 @@ async fn an_instance_that_was_reinstalled_since_the_backup_has_to_name_its_disk_
     restore_monday(&mut site).await?;
 
     dry_run_with(&site, "runs a newer version").await?;
+    let (is_done, said) = site.sitectl("host power host-3 off")?;
+    assert!(!is_done && said.contains("is stored, but not done until the paused site resumes"), "{said}");
+    site.must("host power host-3 off --force")?;
+    fs::write(site.directory().join("leak/host-3"), "")?;
+    until("the BMC to show the leak", PATIENCE_SECS, async || {
+        Ok(site.must("host sensors host-3 -o json")?.contains("\"leak\"").then_some(()))
+    })
+    .await?;
+    let (is_done, said) = site.sitectl("host power host-3 on")?;
+    assert!(!is_done && said.contains("host-3 leaks"), "{said}");
+    site.must("host power host-3 on --risk-damage")?;
     site.must("resume --force")?;
     // This request would wait for the acceptance, and then overwrite the disk that the backup names.
     let (is_accepted, said) = site.sitectl("instance reinstall moved")?;

@@ -151,9 +151,9 @@ pub(crate) fn check(
         return Err(Refusal::Held(hold));
     }
     let held = |cause| Err(Refusal::Held(Hold { action: intent.name, cause }));
-    let is_operators_power_on = intent.deed == Deed::PowersOn && power::is_power_on_by_operator(record);
+    let passes_restore = power::action_passes_restore(record, intent.name);
     match Custody::of(record, circumstances.undeclared_since) {
-        _ if is_operators_power_on => {}
+        _ if passes_restore => {}
         Custody::Unknown(doubt) => return held(Cause::Doubt(doubt)),
         // A lockdown disturbs no tenant, and the host must not go back to one without it.
         Custody::Known(possession) if possession.has_lost_hand_over() && intent.name != Intent::LOCKDOWN => {
@@ -176,7 +176,7 @@ pub(crate) fn check(
     if needs_budget && circumstances.interruptions.stopped_at.is_some() {
         return held(Cause::BudgetUsedUp);
     }
-    if !is_operators_power_on && awaits_dpus(record, circumstances) {
+    if !passes_restore && awaits_dpus(record, circumstances) {
         return Err(Refusal::AwaitsDpus);
     }
     if let Some(doubt) = intent.bmcs.iter().find_map(|machine| bmc_identity::login(record, machine).err()) {

@@ -168,8 +168,9 @@ impl Hold {
                 )
             }
             Cause::Doubt(Doubt::Fenced(dpu)) => format!(
-                "DPU {dpu} runs a version that this site never gave, perhaps for a tenant. `sitectl dpu accept {dpu}` \
-                 replaces that"
+                "DPU {dpu} runs a version that this site never gave, perhaps for a tenant. `sitectl instance adopt {host}` \
+                 keeps an instance that the site lacks. `sitectl dpu accept {dpu}` replaces the version, which \
+                 disconnects and erases such an instance"
             ),
             Cause::Doubt(Doubt::Restored) if record.dpus.is_empty() => format!(
                 "it has no DPU to tell whether it has had a tenant since the backup. Look at it; {pass} says that the \

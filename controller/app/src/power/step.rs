@@ -17,6 +17,7 @@ use super::{
 /// The action that asks a host's system to shut down.
 pub(crate) const SHUT_DOWN: &str = "redfish.shut_down";
 const POWER_OFF: &str = "redfish.power_off";
+const POWER_ON: &str = "redfish.power_on";
 
 /// What the rules' view of a host adds to its record. The answers are costly, so they are asked for only if they matter.
 pub(crate) trait RulesView {
@@ -91,7 +92,7 @@ impl PowerStep {
             _ if is_held && order.owner == Owner::Tenant => return finish(order, "Leaving the host off"),
             _ if order.keeps_stopped(record) && is_held => return Self::Forget(Owner::Operator),
             _ if order.keeps_stopped(record) => return finish(order, "Leaving the host's power to its tenant"),
-            MaintenanceOperation::PowerOn => ("redfish.power_on", Some(PowerRequest::On), "Turning the host on"),
+            MaintenanceOperation::PowerOn => (POWER_ON, Some(PowerRequest::On), "Turning the host on"),
             MaintenanceOperation::PowerCycle => {
                 ("redfish.ac_power_cycle", Some(PowerRequest::AcCycle), "Power-cycling the host")
             }
@@ -214,11 +215,21 @@ pub(crate) fn why_kept_off(record: &HostRecord) -> String {
     format!("{who} turned the host off{but}{known}; {work} until `sitectl host power {host} on{force}`")
 }
 
-/// True if an operator's request to turn the host on is open. It passes the pause after a restore and the interlock
-/// `database`, since the DPUs of a host that is off cannot report.
-pub(crate) fn is_power_on_by_operator(record: &HostRecord) -> bool {
-    Order::of(record)
-        .is_some_and(|order| order.owner == Owner::Operator && order.operation == MaintenanceOperation::PowerOn)
+/// True if the host's open order passes the pause after a restore and the interlock `database`.
+///
+/// An operator's power-on does, since the DPUs of a host that is off cannot report. So does a power-off for which an
+/// operator has agreed to interrupt a tenant, since the host may leak.
+pub(crate) fn order_passes_restore(record: &HostRecord) -> bool {
+    let Some(order) = Order::of(record).filter(|order| order.owner == Owner::Operator) else { return false };
+    let is_forced = order.is_immediate() && order.request.is_approved() && order.request.author != Wish::RULES;
+    order.operation == MaintenanceOperation::PowerOn || (order.turns_off() && is_forced)
+}
+
+/// True if the action carries out an order that passes a restore.
+pub(crate) fn action_passes_restore(record: &HostRecord, action: &str) -> bool {
+    let turns_off = Order::of(record).is_some_and(|order| order.turns_off());
+    let actions: &[&str] = if turns_off { &[SHUT_DOWN, POWER_OFF] } else { &[POWER_ON] };
+    order_passes_restore(record) && actions.contains(&action)
 }
 
 /// True if an operator has turned the host off, or has asked for that. Nobody else may then start it.

@@ -72,7 +72,11 @@ pub(super) async fn next_step(
         return Ok(Some((step, Questions::default())));
     }
     let questions = Questions::of_power();
-    questions.ask(context, permit, record).await?;
+    if power::order_passes_restore(record) {
+        questions.ask_whoever_has_it(context, permit, record).await?;
+    } else {
+        questions.ask(context, permit, record).await?;
+    }
     Ok(next(record).map(|step| (step, questions)))
 }
 

@@ -98,20 +98,20 @@ impl Reconciler {
         EventLoop::new(self.worker, scheduler).run(stop, &*self.swept).await;
     }
 
-    /// Turns on the hosts for which an operator has asked that. A paused site does only this, in place of
+    /// Carries out the operators' power-ons and forced power-offs. A paused site does only this, in place of
     /// [`Reconciler::run`].
     ///
     /// # Errors
     /// If the database fails.
-    pub async fn carry_out_power_ons(&self) -> Result<(), StoreError> {
+    pub async fn carry_out_power_orders(&self) -> Result<(), StoreError> {
         let context = &self.worker.context;
         let mut hosts = context.store.cached().await?.all();
-        hosts.retain(|record| crate::power::is_power_on_by_operator(record) && !record.life.state.as_str().is_empty());
+        hosts.retain(|record| crate::power::order_passes_restore(record) && !record.life.state.as_str().is_empty());
         let mut work = JoinSet::new();
         for record in hosts {
             let worker = Arc::clone(&self.worker);
             let permit = Permit::acquire(Arc::clone(&context.permits)).await;
-            work.spawn(async move { worker.power_on(&record.host.id, &permit).await });
+            work.spawn(async move { worker.carry_out_power_order(&record.host.id, &permit).await });
         }
         work.join_all().await.into_iter().collect()
     }

@@ -133,10 +133,10 @@ impl Worker {
         Ok(outcome)
     }
 
-    /// Carries out an operator's power-on, and nothing else.
-    pub(super) async fn power_on(&self, host: &MachineId, permit: &Permit) -> Result<(), StoreError> {
+    /// Carries out an order that passes the pause, and nothing else.
+    pub(super) async fn carry_out_power_order(&self, host: &MachineId, permit: &Permit) -> Result<(), StoreError> {
         let record = upkeep::current_record(&self.context, host).await?;
-        let Some(mut record) = record.filter(crate::power::is_power_on_by_operator) else { return Ok(()) };
+        let Some(mut record) = record.filter(crate::power::order_passes_restore) else { return Ok(()) };
         let rules = self.context.rules.of(&record);
         Box::pin(self.follow_power(&mut record, &rules, permit)).await.map(drop)
     }

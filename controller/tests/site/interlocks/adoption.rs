@@ -443,13 +443,38 @@ async fn only_an_operators_power_on_passes_the_pause_and_the_doubt() {
         assert!(steps.iter().any(|step| step.ends_with("`sitectl host power host-1 on --force`")), "{steps:?}");
         let pass = async || match is_resumed {
             true => settle(&site, 1).await,
-            false => site.reconciler(settings()).carry_out_power_ons().await.unwrap(),
+            false => site.reconciler(settings()).carry_out_power_orders().await.unwrap(),
         };
         pass().await;
         assert_eq!(site.bmc(1).resets().len(), resets, "the site turns nothing on by itself");
         site.request("maintenance", &power("power_on")).await.unwrap();
         pass().await;
         assert_eq!(site.bmc(1).resets()[resets..], ["On"]);
+        assert_eq!(site.record(1).await.requests, []);
+    }
+}
+
+#[tokio::test]
+async fn a_host_with_an_unknown_tenant_is_turned_off_only_by_force() {
+    for is_resumed in [false, true] {
+        let site = free_site(1).await;
+        let backup = Backup::of(&site).await;
+        rent(&site, 1, &site.create_vpc().await).await;
+        let (site, reports) = backup.restore(site, 1).await;
+        for report in reports {
+            site.report(report).await.unwrap();
+        }
+        resume(&site, is_resumed).await;
+        for (approved, is_off) in [("false", false), ("true", true)] {
+            let power_off = [("operation", "power_off"), ("immediate", "true"), ("approved", approved)];
+            site.request("maintenance", &power_off).await.unwrap();
+            if is_resumed {
+                settle(&site, 1).await;
+            } else {
+                site.reconciler(settings()).carry_out_power_orders().await.unwrap();
+            }
+            assert_eq!(site.bmc(1).is_off(), is_off, "resumed: {is_resumed}");
+        }
         assert_eq!(site.record(1).await.requests, []);
     }
 }

@@ -505,7 +505,7 @@ async fn a_pass_does_not_let_a_tenant_turn_on_a_leaking_host_whose_power_off_the
     let site = restored_and_forced(site).await;
     site.put_alert("Leak", "Leak").await.unwrap();
     let server = tenants::ServerRef { server: instance.value, ..Default::default() };
-    site.operators.start_server(Request::new(server)).await.unwrap();
+    site.operators.start_server(Request::new(server.clone())).await.unwrap();
     settle(&site, 1).await;
     assert!(hold(&site, 1).await.unwrap().starts_with("database: "));
     let refusal = pass(&site, 1, "database").await.unwrap_err();
@@ -514,7 +514,6 @@ async fn a_pass_does_not_let_a_tenant_turn_on_a_leaking_host_whose_power_off_the
     let power_off = [("operation", "power_off"), ("approved", "true"), ("immediate", "true")];
     site.request("maintenance", &power_off).await.unwrap();
     settle(&site, 1).await;
-    pass(&site, 1, "database").await.unwrap();
-    settle(&site, 1).await;
+    assert!(site.operators.start_server(Request::new(server)).await.is_err());
     assert!(site.bmc(1).is_off());
 }

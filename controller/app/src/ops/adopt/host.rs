@@ -111,6 +111,8 @@ impl Adoption<'_> {
         self.tx.remove_finding(host, FENCED_QUARANTINE.id()).await?;
         self.tx.note_tenant_system(host, self.now).await?;
         self.tx.put_finding(host, &tenancy.finding(self.now)).await?;
+        // No machine knows since when the instance has worked. Without a time, its usage record would say that it never has.
+        self.tx.put_finding(host, &fleet::WAS_READY.finding(&true, self.now)).await?;
         let reason = "an operator has adopted the instance that it runs".to_owned();
         let transition = Transition {
             to: tenancy.state,

@@ -130,6 +130,16 @@ impl Questions {
         if unknown_tenant_risk(record, context.store.undeclared_since()).is_some() {
             return Ok(false);
         }
+        self.ask_whoever_has_it(context, permit, record).await
+    }
+
+    /// Works like [`Self::ask`], also for a host that may have a tenant whom the database does not know.
+    pub(super) async fn ask_whoever_has_it(
+        &self,
+        context: &Context,
+        permit: &Permit,
+        record: &mut HostRecord,
+    ) -> Result<bool, StoreError> {
         let in_doubt = self.in_doubt(record);
         if bmc_identity::is_due(record, &in_doubt, Timestamp::now()) {
             let verify = bmc_identity::verify(&context.store, context.bmc.as_ref(), record, &in_doubt);
