@@ -52,6 +52,11 @@ pub(crate) trait Resource: Send + Sync {
         Ok(None)
     }
 
+    /// Returns what a user has to check before a resource is replaced. OpenTofu drops the warnings of a successor's check.
+    async fn warn_of_replacement(&self, _api: &Api, _prior: &Object) -> Result<Option<Warning>> {
+        Ok(None)
+    }
+
     /// Refuses to keep a resource that would stand in the way of another step of the plan.
     fn review_keeping(&self, _run: &Run, _prior: &Object) -> Result<()> {
         Ok(())

@@ -112,6 +112,8 @@ impl Service {
         let Change { prior, planned } = &plan.change;
         if plan.replaced_for.is_empty() {
             resource.review_keeping(&self.run, prior)?;
+        } else {
+            plan.warnings.extend(resource.warn_of_replacement(self.api()?, prior).await?);
         }
         if plan.replaced_for.is_empty() && planned != prior {
             plan.warnings.extend(self.check(resource, check::Step::Update { prior }, &config).await?);

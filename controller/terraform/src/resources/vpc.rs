@@ -9,7 +9,7 @@ use crate::{
     check::{Run, Step},
     error::{Error, Result},
     object::{Object, items, text},
-    plan::{Change, Plan},
+    plan::{Change, Plan, Warning},
     resource::{ID, NAME, Resource, is_active},
     schema::{
         Attribute,
@@ -73,6 +73,24 @@ impl Resource for Vpc {
         run.judge_beside_successors(&title, answer.await)
     }
 
+    /// OpenTofu never tells a provider that a plan is complete, so the provider cannot know that an instance is missing.
+    async fn warn_of_replacement(&self, api: &Api, prior: &Object) -> Result<Option<Warning>> {
+        let vpc = prior.text("name");
+        let servers = api.list("servers", "servers").await?;
+        let stays =
+            |server: &&Json| server["vpc"] == vpc && !matches!(text(&server["state"]), "terminating" | "terminated");
+        let names = Vec::from_iter(servers.iter().filter(stays).map(|server| text(&server["name"])));
+        if names.is_empty() {
+            return Ok(None);
+        }
+        let detail = format!(
+            "Check that this plan replaces or deletes each of the instances in the VPC `{vpc}`: {}. If one stays, the apply \
+             deletes the others, and then fails before it creates their successors.",
+            names.join(", ")
+        );
+        Ok(Some(Warning { summary: format!("The VPC `{vpc}` is replaced"), detail }))
+    }
+
     async fn read(&self, api: &Api, id: &str) -> Result<Option<Object>> {
         Ok(api.get(&[PATH, id]).await?.filter(is_active).map(to_attributes))
     }
@@ -131,10 +149,7 @@ async fn check_creation(
     let warning = api.check_on_premises(&check).await?;
     run.note_new_prefixes(config.text("name"), items(config.get("prefixes")))?;
     run.note_new_vpc(config.text("name"), check);
-    match predecessor {
-        Some(predecessor) if warning.is_none() => warn_of_instances(api, &predecessor.name).await,
-        _ => Ok(warning),
-    }
+    Ok(warning)
 }
 
 async fn check_update(api: &Api, run: &Run, prior: &Object, config: &Object) -> Result<Option<String>> {
@@ -172,24 +187,6 @@ async fn check_group(api: &Api, run: &Run, step: Step<'_>, config: &Object) -> R
         reason: "unknown_name".to_owned(),
         message: format!("there is no security group `{group}`"),
     })
-}
-
-/// Names the instances of a VPC that is replaced. OpenTofu never tells a provider that a plan is complete, so the provider
-/// cannot know that one of them is missing from it.
-async fn warn_of_instances(api: &Api, vpc: &str) -> Result<Option<String>> {
-    let servers = api.list("servers", "servers").await?;
-    let stays =
-        |server: &&Json| server["vpc"] == vpc && !matches!(text(&server["state"]), "terminating" | "terminated");
-    let names = Vec::from_iter(servers.iter().filter(stays).map(|server| text(&server["name"])));
-    if names.is_empty() {
-        return Ok(None);
-    }
-    Ok(Some(format!(
-        "Check that this plan replaces or deletes each of the {} instances in the VPC `{vpc}`: {}. If one stays, the apply \
-         deletes the others, and then fails before it creates their successors.",
-        names.len(),
-        names.join(", ")
-    )))
 }
 
 async fn set_group(api: &Api, vpc: &Object) -> Result<Object> {
