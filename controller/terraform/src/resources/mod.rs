@@ -4,6 +4,7 @@ mod attachment;
 mod image;
 mod partition;
 mod public_address;
+mod releases;
 mod security_group;
 mod server;
 mod server_check;

@@ -1,9 +1,8 @@
 //! Creates, changes and releases one server. `server_plan` decides which of these a change needs.
 
 use std::{
-    collections::BTreeMap,
     sync::{Mutex, MutexGuard, PoisonError},
-    time::{Duration, Instant},
+    time::Duration,
 };
 
 use async_trait::async_trait;
@@ -11,6 +10,7 @@ use serde_json::{Map, Value as Json, json};
 use uuid::Uuid;
 
 use super::{
+    releases::Releases,
     server_check::PlannedServers,
     server_plan::{self, DIGEST_PREFIX, SCHEMA},
 };
@@ -39,48 +39,13 @@ pub(super) struct Server {
     releases: Mutex<Releases>,
 }
 
-/// The servers that this run has released.
-#[derive(Default)]
-struct Releases {
-    /// The map has the id of the last one of each placement group.
-    by_group: BTreeMap<String, String>,
-    /// The map has the ids of those without a group, by name.
-    single: BTreeMap<String, String>,
-    /// One of them was in a placement group or had `same`, so its successor may have no choice of racks.
-    has_bound_server: bool,
-    last_at: Option<Instant>,
-}
-
-impl Releases {
-    /// Notes a release. `server` is `None` if the site no longer had it.
-    fn note(&mut self, id: &str, server: Option<&Object>) {
-        self.last_at = Some(Instant::now());
-        let Some(server) = server else { return };
-        self.has_bound_server |= !server.text("placement_group").is_empty() || !server.text("same").is_empty();
-        match server.text("placement_group") {
-            "" => self.single.insert(server.text("name").to_owned(), id.to_owned()),
-            group => self.by_group.insert(group.to_owned(), id.to_owned()),
-        };
-    }
-
-    /// Returns the id of the server to whose rack a new one should go. One without a group may go anywhere, unless it could
-    /// take the only host that suits another successor.
-    fn predecessor_of(&self, planned: &Object) -> Option<&String> {
-        match planned.text("placement_group") {
-            "" if !self.has_bound_server => None,
-            "" => self.single.get(planned.text("name")).or_else(|| self.single.values().next()),
-            group => self.by_group.get(group),
-        }
-    }
-}
-
 impl Server {
     fn releases(&self) -> MutexGuard<'_, Releases> {
         self.releases.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn has_just_released(&self) -> bool {
-        self.releases().last_at.is_some_and(|at| at.elapsed() < QUIET_TIME)
+        self.releases().has_any_within(QUIET_TIME)
     }
 }
 
@@ -161,7 +126,7 @@ impl Resource for Server {
         let compose = || {
             let mut body = request.clone();
             if let Some(former) = self.releases().predecessor_of(planned) {
-                body.insert("replaces".to_owned(), former.as_str().into());
+                body.insert("replaces".to_owned(), former.into());
             }
             let check = json!({"request": body});
             (body.into(), check)
@@ -259,21 +224,4 @@ fn to_attributes(mut server: Object) -> Object {
     server.set("image", installed.text("image"));
     server.set("installed_ssh_keys", installed.get("ssh_keys").clone());
     server
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_successor_returns_to_its_rack_only_beside_one_that_is_bound_to_a_rack() {
-        let free: Object = json!({"name": "free"}).into();
-        for bound in [json!({"name": "x", "same": "rack=r1"}), json!({"name": "x", "placement_group": "x"})] {
-            let mut releases = Releases::default();
-            releases.note("1", Some(&free));
-            assert_eq!(releases.predecessor_of(&free), None);
-            releases.note("2", Some(&bound.into()));
-            assert_eq!(releases.predecessor_of(&free).unwrap(), "1");
-        }
-    }
 }
