@@ -35,12 +35,16 @@ impl Apply<'_> {
         // What the plan has passed on must not stay in the state.
         self.private.predecessor = None;
         let fault = self.private.fault.take();
+        let successor = self.private.successor.take();
         self.private.claim_for(self.api.owner())?;
         match (self.state.clone(), planned) {
             (None, Some(planned)) => self.create(&planned).await,
             (Some(prior), Some(planned)) => self.update(&Change { prior, planned }).await,
             (Some(prior), None) => {
                 let id = prior.text("id");
+                if !successor.is_null() {
+                    self.resource.note_successor(id, successor.into());
+                }
                 match self.resource.delete(self.api, id, fault.as_deref()).await {
                     Err(refusal) if refusal.has_reason("in_use") => {
                         self.warnings.push(self.resource.delete_when_unused(self.api, id, refusal).await?);

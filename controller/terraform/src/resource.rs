@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use async_trait::async_trait;
+use serde_json::Value as Json;
 
 use crate::{
     api::Api,
@@ -68,6 +69,14 @@ pub(crate) trait Resource: Send + Sync {
 
     /// Learns that the plan deletes a resource without a successor.
     fn note_deletion(&self, _prior: &Object) {}
+
+    /// Returns what [`Self::note_successor`] needs of a successor's configuration, or null.
+    fn describe_successor(&self, _config: &Object) -> Json {
+        Json::Null
+    }
+
+    /// Learns during the apply which successor follows the resource that is about to be deleted.
+    fn note_successor(&self, _id: &str, _successor: Object) {}
 
     fn readiness(&self, _shown: &Object) -> Readiness {
         Readiness::Ready

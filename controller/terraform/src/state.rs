@@ -23,6 +23,8 @@ pub(crate) struct Private {
     /// The resource as it was when its update was planned. The provider learns of `-replace` only when it plans the
     /// successor, and then sees no prior state.
     pub(crate) predecessor: Option<Predecessor>,
+    /// What the deletion in a planned replacement has to know of the successor. It is null in any other plan.
+    pub(crate) successor: Json,
 }
 
 /// What the plan of a successor has to know of the resource that it replaces.
@@ -40,6 +42,7 @@ impl Private {
         Self {
             shown: json["shown"].as_object().cloned().unwrap_or_default(),
             fault: json["fault"].as_str().map(str::to_owned),
+            successor: json["successor"].clone(),
             owner: Owner::decode(&json["owner"]),
             predecessor: json["predecessor"]["id"].as_str().map(|id| Predecessor {
                 id: id.to_owned(),
@@ -55,7 +58,7 @@ impl Private {
             .predecessor
             .as_ref()
             .map(|one| json!({"id": one.id, "name": one.name, "is_protected": one.is_protected}));
-        json!({"shown": self.shown, "owner": owner, "fault": self.fault, "predecessor": predecessor})
+        json!({"shown": self.shown, "owner": owner, "fault": self.fault, "predecessor": predecessor, "successor": self.successor})
             .to_string()
             .into_bytes()
     }

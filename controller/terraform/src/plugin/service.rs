@@ -105,7 +105,7 @@ impl Service {
             self.run.note_deletion(resource.type_name(), prior.text("name"))?;
             return Ok(PlanResponse { planned: encode(None), private: private.encode(), ..PlanResponse::default() });
         };
-        let Some(prior) = prior else { return self.plan_creation(resource, &config, &private).await };
+        let Some(prior) = prior else { return self.plan_creation(resource, &config, private).await };
 
         let mut plan = plan_update(resource.schema(), prior, &config);
         resource.review_update(&mut plan)?;
@@ -130,7 +130,12 @@ impl Service {
     }
 
     /// A replacement is planned as an update and then as a creation, whose private data the deletion gets.
-    async fn plan_creation(&self, resource: &dyn Resource, config: &Object, private: &Private) -> Result<PlanResponse> {
+    async fn plan_creation(
+        &self,
+        resource: &dyn Resource,
+        config: &Object,
+        mut private: Private,
+    ) -> Result<PlanResponse> {
         let tainted = self.run.refreshed(resource.type_name(), config.text("name"));
         let step = match (&private.predecessor, &tainted) {
             (Some(replaced), _) if replaced.is_protected => return Err(Error::Protected(replaced.name.clone())),
@@ -144,6 +149,9 @@ impl Service {
         };
         resource.review_creation(config)?;
         let warning = self.check(resource, step, config).await?;
+        if private.predecessor.is_some() {
+            private.successor = resource.describe_successor(config);
+        }
         Ok(PlanResponse {
             planned: encode(Some(&plan_creation(resource.schema(), config))),
             private: private.encode(),

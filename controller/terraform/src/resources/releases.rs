@@ -10,8 +10,8 @@ use crate::object::Object;
 #[derive(Default)]
 pub(super) struct Releases {
     servers: Vec<Released>,
-    /// Each new server without a placement keeps one predecessor. The map has its id by the new server's name.
-    claimed: BTreeMap<String, String>,
+    /// The map has the successor of each replaced server, by the id of that server.
+    successors: BTreeMap<String, Object>,
     last_at: Option<Instant>,
 }
 
@@ -19,7 +19,7 @@ struct Released {
     id: String,
     name: String,
     placement_group: String,
-    /// It was in a placement group or had `same`, so its successor may have no choice of racks.
+    /// It was in a placement group or had `same`, so a successor may have no choice of racks.
     is_bound: bool,
 }
 
@@ -39,42 +39,43 @@ impl Releases {
         self.last_at.is_some_and(|at| at.elapsed() < time)
     }
 
-    /// Returns the id of the server to whose rack a new one should go.
-    pub(super) fn predecessor_of(&mut self, planned: &Object) -> Option<String> {
-        let name = planned.text("name");
-        if !is_bound(planned) {
-            return self.claim_for(name);
-        }
-        let group = planned.text("placement_group");
-        if group.is_empty() {
-            return None;
-        }
-        // The servers of a renamed group are known by their own names.
-        let latest_first = || self.servers.iter().rev();
-        let former = latest_first()
-            .find(|server| server.placement_group == group)
-            .or_else(|| latest_first().find(|server| server.name == name));
-        former.map(|server| server.id.clone())
+    pub(super) fn note_successor(&mut self, id: &str, successor: Object) {
+        self.successors.insert(id.to_owned(), successor);
     }
 
-    /// A server without a placement may go anywhere, unless it could take the only host that suits another successor.
-    fn claim_for(&mut self, name: &str) -> Option<String> {
-        if !self.servers.iter().any(|server| server.is_bound) {
+    /// Returns the id of the server to whose rack a new one should go.
+    pub(super) fn predecessor_of(&mut self, planned: &Object) -> Option<String> {
+        let group = planned.text("placement_group");
+        if !group.is_empty() {
+            let former_member = self.servers.iter().rfind(|server| server.placement_group == group);
+            return former_member.or_else(|| self.replaced_by(planned)).map(|server| server.id.clone());
+        }
+        // A server without a placement may go anywhere, unless it could take the only host that suits another.
+        let has_bound_server =
+            self.servers.iter().any(|server| server.is_bound) || self.successors.values().any(is_bound);
+        if is_bound(planned) || !has_bound_server {
             return None;
         }
-        if let Some(id) = self.claimed.get(name) {
-            return Some(id.clone());
+        if let Some(server) = self.replaced_by(planned) {
+            return Some(server.id.clone());
         }
-        let unclaimed = || self.servers.iter().filter(|server| !self.claimed.values().any(|id| *id == server.id));
-        let former =
-            unclaimed().find(|server| server.name == name).or_else(|| unclaimed().find(|server| !server.is_bound));
-        let id = former?.id.clone();
-        self.claimed.insert(name.to_owned(), id.clone());
+        // A resource at a new address is no replacement to OpenTofu. It takes the place of a server that nothing follows.
+        let is_left = |server: &&Released| !server.is_bound && !self.successors.contains_key(&server.id);
+        let id = self.servers.iter().find(is_left)?.id.clone();
+        self.note_successor(&id, planned.clone());
         Some(id)
+    }
+
+    /// The plan names no successor for a tainted server, so that one is known by its name.
+    fn replaced_by(&self, planned: &Object) -> Option<&Released> {
+        self.servers.iter().find(|server| {
+            let successor = self.successors.get(&server.id).map_or(server.name.as_str(), |one| one.text("name"));
+            successor == planned.text("name")
+        })
     }
 }
 
-fn is_bound(server: &Object) -> bool {
+pub(super) fn is_bound(server: &Object) -> bool {
     !server.text("placement_group").is_empty() || !server.text("same").is_empty()
 }
 
@@ -117,5 +118,17 @@ mod tests {
         releases.note("2", Some(&member("b", "two")));
         assert_eq!(releases.predecessor_of(&member("a", "renamed")).unwrap(), "1");
         assert_eq!(releases.predecessor_of(&member("a", "two")).unwrap(), "2");
+        releases.note_successor("2", member("new", "other"));
+        assert_eq!(releases.predecessor_of(&member("new", "other")).unwrap(), "2");
+    }
+
+    #[test]
+    fn a_successor_returns_to_its_rack_beside_one_that_becomes_bound() {
+        let mut releases = Releases::default();
+        releases.note("1", Some(&named("a")));
+        releases.note("2", Some(&named("b")));
+        releases.note_successor("1", json!({"name": "a", "same": "rack=r2"}).into());
+        releases.note_successor("2", named("c"));
+        assert_eq!(releases.predecessor_of(&named("c")).unwrap(), "2");
     }
 }

@@ -85,6 +85,14 @@ impl Resource for Server {
         self.planned.note_release(prior.text("id"));
     }
 
+    fn describe_successor(&self, config: &Object) -> Json {
+        config.body(&["name", "placement_group", "same"]).into()
+    }
+
+    fn note_successor(&self, id: &str, successor: Object) {
+        self.releases().note_successor(id, successor);
+    }
+
     fn review_keeping(&self, run: &Run, prior: &Object) -> Result<()> {
         let vpc = prior.text("vpc");
         if run.will_replace("rackgate_vpc", vpc) {

@@ -7,6 +7,7 @@ use std::{
 
 use serde_json::{Map, Value as Json, json};
 
+use super::releases::is_bound;
 use crate::{
     api::{Api, is_shortage},
     check::{Run, Step},
@@ -35,7 +36,10 @@ struct NewServer {
     /// Servers with the same values compete for the same hosts.
     placement: Map<String, Json>,
     vpc: Json,
-    is_successor: bool,
+    /// It is the id of the server that this one replaces.
+    predecessor: Option<String>,
+    /// It is a successor that gets another placement group or `same`.
+    moves: bool,
 }
 
 impl PlannedServers {
@@ -63,12 +67,20 @@ impl PlannedServers {
         if matches!(step, Step::Replacement { .. }) {
             note_needs(run, config)?;
         }
+        let moves = match step {
+            Step::Replacement { predecessor, .. } => moves_from(api, &predecessor.id, config).await?,
+            Step::Creation | Step::Update { .. } => false,
+        };
         let mut check = match step {
             Step::Update { prior } => update_check(prior, request),
-            Step::Creation | Step::Replacement { .. } => self.creation_check(step, config, request),
+            Step::Creation | Step::Replacement { .. } => self.creation_check(step, config, request, moves),
         };
         leave_out_new_names(run, config, &mut check);
-        match ask(api, run, config, check).await {
+        let answer = ask(api, run, config, check.clone()).await;
+        if moves && answer.is_ok() {
+            self.check_move(api, config, check).await?;
+        }
+        match answer {
             // Which of the new servers get what there is, only the apply would show.
             Err(refusal)
                 if is_shortage(&refusal) && matches!(step, Step::Creation) && self.has_successor_like(config) =>
@@ -85,16 +97,41 @@ impl PlannedServers {
         }
     }
 
+    /// Refuses a successor with a new placement that needs a host to which another successor returns.
+    async fn check_move(&self, api: &Api, config: &Object, mut check: Json) -> Result<()> {
+        {
+            let planned = self.planned();
+            let others = || planned.by_name.iter().filter(|(name, _)| *name != config.text("name")).map(|(_, it)| it);
+            let returning = others().filter(|other| !other.moves).filter_map(|other| other.predecessor.as_ref());
+            let placement = config.body(&PLACED_BY);
+            let rivals =
+                others().filter(|other| other.placement == placement && (other.moves || other.predecessor.is_none()));
+            // The site does not count the hosts of broken servers.
+            check["broken"] = returning.chain(&planned.broken).map(String::as_str).collect();
+            check["others"] = rivals.count().into();
+            check["others_elsewhere"] = 0.into();
+        }
+        match api.check("servers", check).await {
+            Err(refusal) if is_shortage(&refusal) => Err(Error::Contradiction(format!(
+                "its new placement needs hosts to which other successors of this plan return: free some there first \
+                 ({refusal})"
+            ))),
+            answer => answer.map(drop),
+        }
+    }
+
     fn has_successor_like(&self, config: &Object) -> bool {
         self.planned()
             .by_name
             .values()
-            .any(|other| other.is_successor && (other.has_type_of(config) || other.shares_vpc_with(config)))
+            .any(|other| other.predecessor.is_some() && (other.has_type_of(config) || other.shares_vpc_with(config)))
     }
 
-    fn creation_check(&self, step: Step<'_>, config: &Object, request: Map<String, Json>) -> Json {
+    fn creation_check(&self, step: Step<'_>, config: &Object, request: Map<String, Json>, moves: bool) -> Json {
         let mut planned = self.planned();
+        let mut replaced = None;
         if let Step::Replacement { predecessor, fault } = step {
+            replaced = Some(predecessor.id.clone());
             planned.released.insert(predecessor.id.clone());
             planned.broken.extend(fault.map(|_| predecessor.id.clone()));
         }
@@ -111,7 +148,7 @@ impl PlannedServers {
             "others_in_vpc": planned.by_name.values().filter(|other| other.shares_vpc_with(config)).count(),
             "skips_hosts": config.has_unknown(&PLACED_BY),
         });
-        let server = NewServer { placement, vpc, is_successor: !matches!(step, Step::Creation) };
+        let server = NewServer { placement, vpc, predecessor: replaced, moves };
         planned.by_name.insert(config.text("name").to_owned(), server);
         check
     }
@@ -127,6 +164,15 @@ impl NewServer {
     fn has_type_of(&self, config: &Object) -> bool {
         self.placement.get("type").is_none_or(|own| config.get("type").is_null() || own == config.get("type"))
     }
+}
+
+/// Returns true if a successor is bound to a place, and by something else than its predecessor was.
+async fn moves_from(api: &Api, predecessor: &str, config: &Object) -> Result<bool> {
+    if !is_bound(config) {
+        return Ok(false);
+    }
+    let Some(former) = api.get(&["servers", predecessor]).await? else { return Ok(false) };
+    Ok(["placement_group", "same"].into_iter().any(|name| former.text(name) != config.text(name)))
 }
 
 /// Asks about a server, and about the addresses of its VPC if that does not exist yet.
