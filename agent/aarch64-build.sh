@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Builds the agent for a DPU's ARM cores, static (musl), and runs it under emulation, from Debian, PyPI and crates.io alone:
-# the standard library is built from Debian's rust-src, zig links, qemu runs. Nothing outside $WORK changes.
+# the standard library is built from the toolchain's rust-src or else from Debian's, zig links, qemu runs. Nothing outside $WORK changes.
 # Ends with 1 if the program is larger than 6 MiB. Usage: agent/aarch64-build.sh   (WORK: where tools are kept)
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -12,7 +12,7 @@ triple=aarch64-unknown-linux-musl
 mkdir -p "$WORK"/apt/{lists/partial,cache/archives/partial} "$WORK"/{src,qemu}
 
 version=$(rustc --version | awk '{print $2}') # rust-src must be of the same release
-if [ ! -x "$WORK/toolchain/bin/rustc" ] || [ ! -x "$WORK/venv/bin/cargo-zigbuild" ]; then
+if [ "$("$WORK/toolchain/bin/rustc" --version 2>/dev/null)" != "$(rustc --version)" ] || [ ! -x "$WORK/venv/bin/cargo-zigbuild" ]; then
     say "fetching rust-src $version, qemu and zig"
     keyring=/usr/share/keyrings/debian-archive-keyring.gpg
     mirror=$(awk '/^URIs:/ && $2 ~ /\/debian$/ {print $2; exit}' /etc/apt/sources.list.d/*.sources)
@@ -24,13 +24,18 @@ EOF
         -o "Dir::Cache=$WORK/apt/cache" -o APT::Sandbox::User=root)
     cd "$WORK/apt"
     apt-get "${apt[@]}" -qq update
-    source=$(apt-cache "${apt[@]}" madison rust-src | awk -F'|' -v v="$version" '$2 ~ v {gsub(/ /, "", $2); print $2; exit}')
-    [ -n "$source" ] || { say "Debian has no rust-src $version"; exit 1; }
-    apt-get "${apt[@]}" -qq download "rust-src=$source" qemu-user/bookworm-backports
-    dpkg-deb --fsys-tarfile rust-src_*.deb | tar -x -C "$WORK/src" --wildcards './usr/src/rustc-*/library/*'
+    sysroot=$(rustc --print sysroot)
+    library=$sysroot/lib/rustlib/src/rust/library
+    if [ ! -d "$library" ]; then
+        source=$(apt-cache "${apt[@]}" madison rust-src | awk -F'|' -v v="$version" '$2 ~ v {gsub(/ /, "", $2); print $2; exit}')
+        [ -n "$source" ] || { say "Debian has no rust-src $version: run 'rustup component add rust-src' first"; exit 1; }
+        apt-get "${apt[@]}" -qq download "rust-src=$source"
+        dpkg-deb --fsys-tarfile "rust-src_${source}_all.deb" | tar -x -C "$WORK/src" --wildcards './usr/src/rustc-*/library/*'
+        library=$WORK/src/usr/src/rustc-$version/library
+    fi
+    apt-get "${apt[@]}" -qq download qemu-user/bookworm-backports
     dpkg -x qemu-user_*.deb "$WORK/qemu"
     # A copy of the toolchain by hard links, so that the one in use stays as it is.
-    sysroot=$(rustc --print sysroot)
     rm -rf "$WORK/toolchain"
     mkdir -p "$WORK/toolchain/lib"
     copy() { cp -al "$@" 2>/dev/null || cp -a "$@"; }
@@ -38,7 +43,7 @@ EOF
     copy "$sysroot"/lib/* "$WORK/toolchain/lib/"
     rm -rf "$WORK/toolchain/lib/rustlib/src"
     mkdir -p "$WORK/toolchain/lib/rustlib/src/rust"
-    cp -a "$WORK"/src/usr/src/rustc-*/library "$WORK/toolchain/lib/rustlib/src/rust/"
+    cp -a "$library" "$WORK/toolchain/lib/rustlib/src/rust/"
     python3 -m venv "$WORK/venv"
     "$WORK/venv/bin/pip" -q install ziglang==0.17.1 cargo-zigbuild==0.24.1
     cd "$root"
