@@ -206,8 +206,14 @@ async fn an_instance_that_was_reinstalled_since_the_backup_has_to_name_its_disk_
         Ok(site.must("host sensors host-3 -o json")?.contains("\"leak\"").then_some(()))
     })
     .await?;
-    let (is_done, said) = site.sitectl("host power host-3 on")?;
-    assert!(!is_done && said.contains("host-3 leaks"), "{said}");
+    for line in [
+        "host power host-3 on",
+        "host request host-3 maintenance --argument operation=power_on --argument immediate=true",
+        "host power --selector name=host-3 on --yes",
+    ] {
+        let (is_done, said) = site.sitectl(line)?;
+        assert!(!is_done && said.contains("host-3 leaks"), "{line}: {said}");
+    }
     site.must("host power host-3 on --risk-damage")?;
     site.must("resume --force")?;
     // This request would wait for the acceptance, and then overwrite the disk that the backup names.

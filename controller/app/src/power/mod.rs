@@ -24,8 +24,7 @@ mod reading;
 mod step;
 mod wish;
 
-pub use order::is_flashing;
-pub use order::{GRACE_PERIOD, IN_BULK, KEEP_STOPPED};
+pub use order::{GRACE_PERIOD, IN_BULK, KEEP_STOPPED, is_flashing, passes_restore};
 pub(crate) use order::{Order, grace_period, is_without_bmc};
 pub(crate) use reading::{SWITCH_LIMIT, Watch, current_state, last_command, old_reading, power_word, powered_on_at};
 pub use reading::{is_off, is_watched};

@@ -137,6 +137,15 @@ impl<'a> Order<'a> {
     }
 }
 
+/// True if an operator's operation passes the pause after a restore and the interlock `database`.
+///
+/// A power-on does, since the DPUs of a host that is off cannot report. So does a power-off for which the operator has
+/// agreed to interrupt a tenant, since the host may leak.
+#[must_use]
+pub fn passes_restore(operation: &str, is_forced: bool) -> bool {
+    operation == "power_on" || (operation == "power_off" && is_forced)
+}
+
 /// True if firmware of the host, or the system of one of its DPUs, may be being written. DPUs lose power with their host.
 #[must_use]
 pub fn is_flashing(record: &HostRecord, rules: &RuleSet) -> bool {

@@ -9,7 +9,7 @@ use rules::{MaintenanceOperation, PowerRequest, Purpose, RuleSet};
 use types::Timestamp;
 
 use super::{
-    order::Order,
+    order::{Order, passes_restore},
     reading::{SWITCH_LIMIT, is_off, is_read_as_off, is_read_as_on, is_turned_off, last_command, went_off},
     wish::{OFF_BY_OPERATOR, Owner, Wish, was_found_off},
 };
@@ -215,14 +215,11 @@ pub(crate) fn why_kept_off(record: &HostRecord) -> String {
     format!("{who} turned the host off{but}{known}; {work} until `sitectl host power {host} on{force}`")
 }
 
-/// True if the host's open order passes the pause after a restore and the interlock `database`.
-///
-/// An operator's power-on does, since the DPUs of a host that is off cannot report. So does a power-off for which an
-/// operator has agreed to interrupt a tenant, since the host may leak.
+/// True if the host's open order is an operator's that passes a restore.
 pub(crate) fn order_passes_restore(record: &HostRecord) -> bool {
     let Some(order) = Order::of(record).filter(|order| order.owner == Owner::Operator) else { return false };
     let is_forced = order.is_immediate() && order.request.is_approved() && order.request.author != Wish::RULES;
-    order.operation == MaintenanceOperation::PowerOn || (order.turns_off() && is_forced)
+    passes_restore(order.request.argument("operation").unwrap_or_default(), is_forced)
 }
 
 /// True if the action carries out an order that passes a restore.

@@ -4,10 +4,10 @@ use std::{sync::Arc, time::Duration};
 
 use bmc::{
     Access, BmcError,
-    sensors::{Fault, Health, LogEntry, Pace, Part, Reading, Sensors},
+    sensors::{Fault, FaultClass, Health, LogEntry, Pace, Part, Reading, Sensors},
 };
 use fleet::{
-    HostRecord,
+    HostRecord, RequestKind,
     hardware::{KnownDetectors, KnownFaults},
 };
 use proto::site;
@@ -21,6 +21,7 @@ use super::{
 use crate::{
     bmc_identity,
     ops::{Caller, OpError, Permission, cached_host},
+    power::Order,
     site::Site,
 };
 
@@ -85,6 +86,33 @@ impl SensorQuery {
         })
     }
 
+    /// Refuses a request that would turn on a host of a paused site, unless its BMC shows that it does not leak. A paused
+    /// site reads no sensors, and its backup may lack the power-off for that leak.
+    pub async fn check_power_on(&self, caller: &Caller, request: &site::HostRequest) -> Result<(), OpError> {
+        let says = |name: &str, value: &str| request.arguments.get(name).is_some_and(|given| given == value);
+        let turns_on = request.kind == RequestKind::Maintenance.to_string() && says("operation", "power_on");
+        let needs_reading = self.is_watched && self.store.paused_since().is_some();
+        if !turns_on || !needs_reading || request.withdraw || says(Order::RISK_DAMAGE, "true") {
+            return Ok(());
+        }
+        caller.require(Permission::Operate)?;
+        let doubt = match self.sensors(caller, &request.host).await {
+            Ok(sensors) => leak_doubt(&sensors),
+            Err(OpError::FailedPrecondition(why)) => {
+                Some(format!("could leak, since its sensors cannot be read ({why})"))
+            }
+            Err(error) => return Err(error),
+        };
+        let Some(doubt) = doubt else { return Ok(()) };
+        let record = cached_host(&*self.store.cached().await?, &request.host)?;
+        Err(OpError::FailedPrecondition(format!(
+            "{} {doubt}, and may have been turned off for that since the backup. To turn it on anyway, add \
+             `--risk-damage` (the argument `{}=true`)",
+            record.host.name,
+            Order::RISK_DAMAGE
+        )))
+    }
+
     /// The event logs of a host's BMC.
     pub async fn log(&self, caller: &Caller, host: &str) -> Result<site::BmcLog, OpError> {
         let query = self.begin(caller, host).await?;
@@ -110,6 +138,14 @@ impl SensorQuery {
     }
 }
 
+/// Says why a host may leak, in words that follow its name.
+fn leak_doubt(sensors: &site::HostSensors) -> Option<String> {
+    if let Some(leak) = sensors.faults.iter().find(|fault| fault.class == FaultClass::Leak.name()) {
+        return Some(format!("leaks ({})", leak.part));
+    }
+    sensors.unread.first().map(|why| format!("could leak, since its sensors were not all read ({why})"))
+}
+
 /// Says why a stored fault is listed although the reading does not have it.
 fn former_reason(reading: &Reading, fault: &Fault) -> &'static str {
     if reading.shows_end_of(fault) {
@@ -127,4 +163,21 @@ fn shown(Part { kind, path, name, health, state, reading, unit, .. }: Part) -> s
     let kind = kind.name().to_owned();
     let health = health.map(Health::name).unwrap_or_default().to_owned();
     site::HardwarePart { kind, name, path, health, state, reading, unit }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_whole_reading_without_a_leak_clears_a_host() {
+        let with = |class: &str, unread: &[&str]| {
+            let fault = site::HardwareFault { class: class.to_owned(), part: "plate".to_owned(), ..Default::default() };
+            let unread = unread.iter().map(ToString::to_string).collect();
+            leak_doubt(&site::HostSensors { faults: vec![fault], unread, ..Default::default() })
+        };
+        assert_eq!(with("warning", &[]), None);
+        assert_eq!(with("leak", &["timeout"]).unwrap(), "leaks (plate)");
+        assert!(with("warning", &["timeout"]).unwrap().contains("not all read (timeout)"));
+    }
 }

@@ -156,8 +156,6 @@ impl Options {
     ) -> Result<String, Failure> {
         let failure = controller.failure();
         let turns_on = matches!(operation, Operation::On | Operation::Cycle);
-        let is_on = matches!(operation, Operation::On);
-        let passes_pause = is_on || (matches!(operation, Operation::Off) && self.force);
         let operation = operation.name();
         let grace_text = grace_seconds.map(|seconds| seconds.to_string());
         let approved = if self.force { "true" } else { "false" };
@@ -173,16 +171,12 @@ impl Options {
             let plan = Plan::select(&mut controller, selector, request).await?.for_verb(operation);
             return plan.carry_out(&mut controller, self.consent, format).await;
         }
-        let is_paused = !controller.terms().await.pause.is_empty();
-        if is_paused && is_on && !self.risk_damage {
-            check_no_leak(&mut controller, &name).await?;
-        }
         let host = match harm(&request).filter(|_| self.consent.is_needed()) {
             Some(harm) => confirm_and_request(&mut controller, request, &format!("this {}", harm.text)).await?,
             None => controller.site.request_host(request).await.map(|_| name.clone()).map_err(failure)?,
         };
         if !self.no_wait {
-            if is_paused && !passes_pause {
+            if !app::power::passes_restore(operation, self.force) && !controller.terms().await.pause.is_empty() {
                 return Err(Failure::Refused(format!(
                     "{operation} is stored, but not done until the paused site resumes; only `on` and `off --force` work now\n\
                      to take it back: sitectl host power {name} --withdraw"
@@ -235,26 +229,6 @@ impl Options {
             tokio::time::sleep(POLL_INTERVAL).await;
         }
     }
-}
-
-/// Refuses a host whose BMC shows a leak. A paused site reads no sensors, and may have lost a power-off for that leak.
-async fn check_no_leak(controller: &mut Controller, host: &str) -> Result<(), Failure> {
-    let unread = match controller.site.get_host_sensors(HostRef { host: host.to_owned() }).await {
-        Ok(sensors) => {
-            if let Some(leak) = sensors.get_ref().faults.iter().find(|fault| fault.class == "leak") {
-                return Err(Failure::Refused(format!(
-                    "{host} leaks ({}), and may have been turned off for that; --risk-damage turns it on anyway",
-                    leak.part
-                )));
-            }
-            sensors.into_inner().unread.pop()
-        }
-        Err(status) => Some(status.message().to_owned()),
-    };
-    if let Some(why) = unread {
-        terminal::warn(&format!("a leak of {host} could go unnoticed, because its sensors were not all read: {why}"));
-    }
-    Ok(())
 }
 
 /// Describes a host's power, with its last reading if that is old, and with who wants it off.

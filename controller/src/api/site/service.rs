@@ -171,6 +171,19 @@ impl SiteService {
         Self { drivers, ..self }
     }
 
+    /// Stores or withdraws an operator's request for a host, once the BMC has been asked what the request depends on.
+    pub(crate) async fn submit_host_request(
+        &self,
+        caller: &app::ops::Caller,
+        request: proto::site::HostRequest,
+        plan: Option<&proto::site::PlannedRequest>,
+    ) -> Result<(), app::ops::OpError> {
+        if let Some(sensors) = &self.sensors {
+            Box::pin(sensors.check_power_on(caller, &request)).await?;
+        }
+        self.ops.request_host(caller, request, plan).await
+    }
+
     /// The operations that it serves, for the web page.
     pub(crate) fn ops(&self) -> &Operations {
         &self.ops

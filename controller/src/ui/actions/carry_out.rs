@@ -1,6 +1,6 @@
 //! Carries a proposal out, with the operations and requests that `sitectl` uses.
 
-use app::{cordon, ops::Operations};
+use app::cordon;
 use fleet::HostRecord;
 use proto::site::{HostRequest, PassStepRequest, PlannedRequest, PutReportRequest};
 use rules::Prevented;
@@ -53,13 +53,12 @@ pub(super) async fn carry_out(
             Ok(format!("{name} is back in service."))
         }
         Action::Power(operation) => {
-            // The operator has agreed to interrupt the instance that the proposal names, and no other.
-            let approved = if shown.instance.is_some() { "true" } else { "false" };
+            let approved = if shown.is_forced { "true" } else { "false" };
             let mut arguments = vec![("operation", operation.name()), ("immediate", "true"), ("approved", approved)];
             if shown.consent == Some(Consent::RiskDamage) {
                 arguments.push(("risk_damage", "true"));
             }
-            request(ops, operator, reason, planned(shown, &record, "maintenance", &arguments)).await?;
+            request(sources, operator, reason, planned(shown, &record, "maintenance", &arguments)).await?;
             Ok(format!(
                 "`{}` is requested for {name}. Its page shows when that is done. If its BMC does not answer, the site keeps \
                  trying until `sitectl host power {name} --withdraw`.",
@@ -67,7 +66,7 @@ pub(super) async fn carry_out(
             ))
         }
         Action::Retry => {
-            request(ops, operator, reason, planned(shown, &record, "retry", &[])).await?;
+            request(sources, operator, reason, planned(shown, &record, "retry", &[])).await?;
             Ok(format!("A retry is requested for {name}."))
         }
         Action::PassStep(step) => {
@@ -91,9 +90,18 @@ fn planned(shown: &Proposal, record: &HostRecord, kind: &str, arguments: &[(&str
     }
 }
 
-async fn request(ops: &Operations, operator: &Operator, reason: &str, mut plan: PlannedRequest) -> Result<(), Status> {
+async fn request(
+    sources: &PageSources,
+    operator: &Operator,
+    reason: &str,
+    mut plan: PlannedRequest,
+) -> Result<(), Status> {
     let caller = operator.caller("RequestHostIf", reason);
-    ops.request_host(&caller, plan.request.take().unwrap_or_default(), Some(&plan)).await.map_err(site_status)
+    sources
+        .site
+        .submit_host_request(&caller, plan.request.take().unwrap_or_default(), Some(&plan))
+        .await
+        .map_err(site_status)
 }
 
 fn is_withheld_by_alert(sources: &PageSources, record: &HostRecord) -> bool {

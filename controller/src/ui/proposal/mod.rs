@@ -23,6 +23,8 @@ pub(super) struct Proposal {
     pub(super) harm: Option<String>,
     /// The harm includes this one, to which the operation needs an agreement of its own.
     pub(super) consent: Option<Consent>,
+    /// The operator agrees to interrupt the tenant that the harm names. A paused site turns no host off without that.
+    pub(super) is_forced: bool,
     /// It says why the site would not carry the action out at once.
     pub(super) delay: Option<&'static str>,
     basis: Basis,
@@ -79,11 +81,13 @@ impl Proposal {
                 (stakes.of_step(&step), Basis::Stay(record.life.version))
             }
         };
+        let is_paused = sources.store.paused_since().is_some();
         Ok(Self {
+            is_forced: record.instance.is_some() || stakes.may_have_unknown_tenant || is_paused,
             host: record.host.id.clone(),
             instance: record.instance.as_ref().map(|instance| instance.id),
             harm: (!harms.is_empty()).then(|| harms.join(" ")),
-            delay: delay(&action, sources.store.paused_since().is_some(), stakes.may_have_unknown_tenant),
+            delay: delay(&action, is_paused, stakes.may_have_unknown_tenant),
             name,
             action,
             consent,
@@ -111,20 +115,14 @@ fn power_basis(record: &HostRecord, operation: PowerOperation) -> Basis {
     Basis::Power([requested_at, commanded_at])
 }
 
-/// After a restore, the site takes these requests, but only turns hosts on.
+/// After a restore, the site takes these requests, but only turns hosts on and off.
 fn delay(action: &Action, is_paused: bool, may_have_unknown_tenant: bool) -> Option<&'static str> {
-    if !matches!(action, Action::Power(PowerOperation::Off | PowerOperation::Cycle) | Action::Retry) {
+    if !matches!(action, Action::Power(PowerOperation::Cycle) | Action::Retry) {
         None
     } else if is_paused {
-        Some(
-            "The site is paused after a restore, so nothing happens to the host until `sitectl resume`. In an emergency, \
-             cut the power at its BMC.",
-        )
+        Some("The site is paused after a restore, so nothing happens to the host until `sitectl resume`.")
     } else if may_have_unknown_tenant {
-        Some(
-            "The site has not confirmed who uses the host, so nothing happens to it until that is settled. In an \
-             emergency, cut the power at its BMC.",
-        )
+        Some("The site has not confirmed who uses the host, so nothing happens to it until that is settled.")
     } else {
         None
     }

@@ -172,12 +172,12 @@ pub(super) async fn get_host_history(
 
 pub(super) async fn request_host(service: &SiteService, request: Request<site::HostRequest>) -> SiteResult<()> {
     let (caller, request) = service.split(request);
-    respond(service.ops.request_host(&caller, request, None).await)
+    respond(service.submit_host_request(&caller, request, None).await)
 }
 
 pub(super) async fn request_host_if(service: &SiteService, request: Request<site::PlannedRequest>) -> SiteResult<()> {
     let (caller, mut plan) = service.split(request);
-    respond(service.ops.request_host(&caller, plan.request.take().unwrap_or_default(), Some(&plan)).await)
+    respond(service.submit_host_request(&caller, plan.request.take().unwrap_or_default(), Some(&plan)).await)
 }
 
 pub(super) async fn report_host_event(service: &SiteService, request: Request<site::HostEvent>) -> SiteResult<()> {
