@@ -165,6 +165,13 @@ impl Place {
         self.doubt.is_some()
     }
 
+    /// Returns true if an operator's word has moved the port off a cable that no host is known to have yet. The mix-up is
+    /// then not over, so its present cable may lead to the other host again.
+    #[must_use]
+    pub fn has_open_mix_up(&self) -> bool {
+        !self.left_cables.is_empty()
+    }
+
     /// Returns true if the port must have no key.
     #[deprecated = "use `is_in_doubt`"]
     #[must_use]

@@ -246,6 +246,37 @@ async fn a_word_on_something_else_takes_no_new_guid_in() {
 }
 
 #[tokio::test]
+async fn a_new_guid_on_the_cable_of_an_unsettled_mix_up_has_to_be_named() {
+    let database = Database::sqlite();
+    let (mut site, _) = Fabric::cabled(&database).await;
+    // The second host has a new adapter, and the cables are crossed.
+    site.unplug(guid(2, 1));
+    site.plug(guid(9, 1), 0x101);
+    site.plug(guid(1, 1), 0x201);
+    site.round().await;
+    site.accept(1, "cables", false).await.unwrap();
+    site.round().await;
+    // The cables are put back while the first host's adapter is down.
+    site.unplug(guid(1, 1));
+    site.plug(guid(9, 1), 0x201);
+    site.round().await;
+    assert!(site.accept(1, "", false).await.unwrap_err().message().contains("--port"));
+    assert!(site.keys(9).await.is_empty());
+}
+
+#[tokio::test]
+async fn the_word_on_swapped_adapters_takes_no_new_guid_into_another_slot() {
+    let database = Database::sqlite();
+    let (mut site, _) = Fabric::cabled(&database).await;
+    site.mix_up().await;
+    site.unplug(guid(1, 2));
+    site.plug(guid(9, 1), 0x102);
+    site.round().await;
+    assert!(site.accept(1, "adapters", false).await.unwrap_err().message().contains("no part of the mix-up"));
+    assert!(site.keys(9).await.is_empty());
+}
+
+#[tokio::test]
 async fn one_command_takes_a_replacement_in_under_a_tenant() {
     let database = Database::sqlite();
     let (mut site, id) = Fabric::cabled(&database).await;

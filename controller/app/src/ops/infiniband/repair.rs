@@ -1,14 +1,20 @@
 //! Takes in an operator's word on a host's InfiniBand adapters and cables.
 
-use fleet::{Host, HostRecord, infiniband::HostPorts};
+use fleet::{
+    Host, HostRecord,
+    infiniband::{HostPorts, Link},
+};
 use proto::site::AcceptPartsRequest;
 use store::Tx;
 use types::{Timestamp, infiniband::Guid};
 
 use super::inventory::{MAX_PORTS, replace_ports};
-use crate::ops::{
-    error::{OpError, invalid},
-    names::stored_host,
+use crate::{
+    ops::{
+        error::{OpError, invalid},
+        names::stored_host,
+    },
+    power,
 };
 
 const GUID_DIGITS: usize = 16;
@@ -84,7 +90,11 @@ pub(in crate::ops) async fn accept_ports(
             accepted = after.confirm_adapters();
             Vec::new()
         }
-        Word::NothingMoved | Word::PartsMissing | Word::AdaptersMoved => trusted_strangers(host, &before, word)?,
+        Word::NothingMoved | Word::PartsMissing | Word::AdaptersMoved => {
+            let strangers = trusted_strangers(host, &before, word)?;
+            check_in_this_host(record, &before, &strangers, word)?;
+            strangers
+        }
         Word::Found { ports, .. } => ports.clone(),
     };
     for (slot, guid) in found {
@@ -129,6 +139,34 @@ fn trusted_strangers(host: &Host, ports: &HostPorts, word: &Word) -> Result<Vec<
         )));
     }
     Ok(strangers)
+}
+
+/// Refuses a new GUID on the host's cables of which something suggests that it is in another machine.
+fn check_in_this_host(
+    record: &HostRecord,
+    ports: &HostPorts,
+    strangers: &[(String, Guid)],
+    word: &Word,
+) -> Result<(), OpError> {
+    for (slot, guid) in strangers {
+        let Some(port) = ports.ports.iter().find(|port| port.slot == *slot && !port.place.conflicts().is_empty())
+        else {
+            continue;
+        };
+        let is_mixed_up = port.place.is_in_doubt() || port.taken_by.is_some() || matches!(port.link, Link::Active(_));
+        let why = match word {
+            Word::NothingMoved if power::is_off(record) => "the host is off",
+            Word::NothingMoved if port.place.has_open_mix_up() => "that cable is part of a mix-up that is not settled",
+            Word::AdaptersMoved if !is_mixed_up && ports.mix_up().is_some() => "that slot is no part of the mix-up",
+            _ => continue,
+        };
+        return Err(OpError::FailedPrecondition(format!(
+            "{guid} was seen on the cable of {slot}, but {why}. Read the labels of the adapters in {}, and name each new \
+             one with `--port SLOT=GUID`",
+            record.host.name
+        )));
+    }
+    Ok(())
 }
 
 /// Puts a GUID into a slot of the host's `ports`. The host that has had it loses it, if the word allows that.
