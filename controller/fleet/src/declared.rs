@@ -19,6 +19,7 @@ pub const ALL: &[Declaration] = &[
     Declaration::of(&records::BMC_ACCOUNTS_DUE),
     Declaration::of(&records::WITHDRAWN_LEASE),
     Declaration::of(&records::DPU_FORGOTTEN),
+    Declaration::of(&records::DPU_AWAITS_SETUP),
     Declaration::of(&records::LOGINS_DELETED),
     Declaration::of(&records::DatabaseTrust::FINDING),
     Declaration::of(&records::Installation::FINDING),

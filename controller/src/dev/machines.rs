@@ -197,7 +197,7 @@ impl Machines {
             hosts,
             delivered,
             spare_host: Host { is_adopted: false, ..spare },
-            with_spare_dpu: Host { dpu, ..last },
+            with_spare_dpu: Host { dpu, is_adopted: false, ..last },
         };
         all.prepare().await.context("cannot set up the simulated machines")?;
         for Host { machine, .. } in all.hosts.iter().chain([&all.spare_host, &all.delivered]) {

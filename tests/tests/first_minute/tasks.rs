@@ -42,13 +42,19 @@ async fn the_spare_host_is_added() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_dpu_is_replaced_by_the_spare_one() -> Result<()> {
+async fn a_host_with_the_spare_dpu_is_offered_only_after_a_reset() -> Result<()> {
     let dev = DevSite::start(&["--hosts", "3"]).await?;
     dev.must("dpu forget host-3-dpu0")?;
     let added = dev.must(&format!("host add --file {}", dev.directory().join("spare-dpu.yaml").display()))?;
     ensure!(added.contains("the next start is refused"), "{added}");
     shows(&dev, "dpu status host-3 -o json", &format!("fm100ds{:0>52}", 5)).await?;
-    shows(&dev, "host list --state Ready", "1/1").await
+    shows(&dev, "host list --state Ready", "1/1").await?;
+    shows(&dev, "host list --state Ready", "its new DPU has not been set up").await?;
+    let (is_accepted, said) = dev.sitectl("instance create web --host host-3 --vpc blue")?;
+    ensure!(!is_accepted && said.contains("host reset"), "{said}");
+    dev.must("host reset host-3 --yes")?;
+    passes(&dev, "host-3", "DPUInit").await?;
+    shows(&dev, "host list --allocatable -o name", "host-3").await
 }
 
 #[tokio::test]

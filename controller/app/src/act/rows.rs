@@ -168,7 +168,14 @@ impl Rows {
                     tx.store_instance(&instance, instance.config_version, instance.desired_instance_version).await?;
                 }
             }
-            Self::ClearNamedRequest => drop(tx.remove_request(&host.id, named_request(action)?).await?),
+            Self::ClearNamedRequest => {
+                let kind = named_request(action)?;
+                tx.remove_request(&host.id, kind).await?;
+                // The host's setup begins again, with all its DPUs.
+                if kind == RequestKind::Reset && record.request(kind).is_some() {
+                    tx.remove_finding(&host.id, fleet::DPU_AWAITS_SETUP.id()).await?;
+                }
+            }
             Self::RequestUpdate => {
                 let (kind, arguments) =
                     (named_request(action)?, [(Request::AUTOMATIC.to_owned(), "true".to_owned())].into());

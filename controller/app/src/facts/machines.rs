@@ -56,6 +56,7 @@ pub(super) fn host(record: &HostRecord, found: &Findings<'_>) -> rules::Host {
         cleanup_failed,
         monitored_at: micros(monitors.filter_map(|report| report.observed_at).min()),
         dpus_forgotten: record.dpus.is_empty() && record.lacks_primary_dpu(),
+        dpu_awaits_setup: fleet::DPU_AWAITS_SETUP.is_set(record),
         open_site_orders: site_orders().map(|order| order.line.name.clone()).collect(),
         taken_site_orders: taken_orders.map(|order| order.line.name.clone()).collect(),
         withdrawn_lease_until: fleet::WITHDRAWN_LEASE.of(record).map(|lease| lease.value),

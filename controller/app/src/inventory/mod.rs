@@ -4,6 +4,7 @@ mod completion;
 mod corrections;
 mod expected;
 mod known;
+mod new_dpu;
 mod selector;
 mod shared_addresses;
 mod undone;
@@ -146,6 +147,9 @@ pub(crate) async fn add_hosts_in<'a>(
                 others.push(host);
                 if let Some(record) = site_before.host(&host.id) {
                     note_description(&mut tx, &record, host, now).await?;
+                    if new_dpu::misses_setup(purposes, &record, host) {
+                        tx.put_finding(&host.id, &fleet::DPU_AWAITS_SETUP.finding(&true, now)).await?;
+                    }
                 }
                 counts.count(tx.add_host_with(purposes, host, now).await.map_err(|error| known.explain(host, error))?);
             }

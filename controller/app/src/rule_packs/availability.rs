@@ -185,6 +185,9 @@ fn blocker(rules: &RuleSet, snapshot: &Snapshot, allow_unhealthy: bool) -> Optio
         let reason = "a service may have a work order that was withdrawn or lost, and its lease has yet to end";
         return Some(Blocker::Rules(reason.to_owned()));
     }
+    if snapshot.host.dpu_awaits_setup {
+        return Some(Blocker::Rules("its new DPU has not been set up: run `sitectl host reset` for it".to_owned()));
+    }
     lacks_primary_dpu(snapshot).then_some(Blocker::NoPrimaryDpu)
 }
 

@@ -66,6 +66,10 @@ pub const WITHDRAWN_LEASE: TypedFinding<u64> = TypedFinding::declare(
 pub const DPU_FORGOTTEN: TypedFinding<bool> =
     TypedFinding::declare(Stored::plain(FindingId::DPU_FORGOTTEN), Repair::SetFlag, Times::None, End::Machine);
 
+/// The host has got a DPU that has missed its setup, so that a tenant could take that DPU over. A reset ends this.
+pub const DPU_AWAITS_SETUP: TypedFinding<bool> =
+    TypedFinding::declare(Stored::plain(FindingId::named("setup.new_dpu")), Repair::SetFlag, Times::None, End::Machine);
+
 /// The host has left management: no logins are stored for its BMCs.
 pub const LOGINS_DELETED: TypedFinding<bool> =
     TypedFinding::declare(Stored::plain(FindingId::LOGINS_DELETED), Repair::SetFlag, Times::None, End::Machine);

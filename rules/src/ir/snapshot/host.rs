@@ -110,6 +110,8 @@ area! {
         monitored_at: Option<Micros>,
         /// It has DPUs, but the site has forgotten all of them.
         dpus_forgotten: bool,
+        /// It has got a DPU since its setup, and has not been reset since.
+        dpu_awaits_setup: bool,
         /// The names of the site's own work orders that are open, oldest first.
         open_site_orders: Vec<String>,
         /// The names of the open orders of the site that a service has taken.
