@@ -106,6 +106,8 @@ impl PlannedServers {
             let placement = config.body(&PLACED_BY);
             let rivals =
                 others().filter(|other| other.placement == placement && (other.moves || other.predecessor.is_none()));
+            // More servers have been planned since the check was composed.
+            check["released"] = planned.released.iter().map(String::as_str).collect();
             // The site does not count the hosts of broken servers.
             check["broken"] = returning.chain(&planned.broken).map(String::as_str).collect();
             check["others"] = rivals.count().into();
