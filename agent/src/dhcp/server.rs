@@ -99,6 +99,7 @@ fn greet(listener: &UnixListener) {
 
 struct Server {
     socket: PacketSocket,
+    shares: Shares,
     memberships: Memberships,
     /// The file has this path outside the server's own root.
     named: PathBuf,
@@ -118,6 +119,7 @@ impl Server {
         let program = WatchedFile { path: inside(&own_path), stamp: own_stamp };
         Ok(Self {
             socket,
+            shares: Shares::default(),
             memberships: Memberships::default(),
             named: file.to_owned(),
             file: WatchedFile { path: inside(file), stamp: None },
@@ -150,32 +152,35 @@ impl Server {
     /// All ports share the socket's queue, so the kernel has to drop a flood before it gets there.
     fn serve_one_tick(&mut self) -> Result<(), DhcpServerFault> {
         let mut buffer = [0; LONGEST_REQUEST];
-        let mut shares = Shares::default();
+        if self.shares.next_tick() {
+            self.ignore_floods()?;
+        }
         let began = Instant::now();
         while began.elapsed() < TICK {
             let Some((request, sender)) = self.socket.receive(&mut buffer).map_err(DhcpServerFault::Socket)? else {
                 continue;
             };
-            match shares.take(sender.interface_index()) {
+            match self.shares.take(sender.interface_index()) {
                 Share::Left => self.answer(request, &sender)?,
                 Share::JustUsedUp => {
-                    self.socket.ignore(&shares.flooded()).map_err(DhcpServerFault::Socket)?;
+                    self.ignore_floods()?;
                     self.tell_of_flood(&sender);
                 }
                 Share::UsedUp => {}
             }
         }
-        if shares.flooded().is_empty() {
-            return Ok(());
-        }
-        self.socket.ignore(&[]).map_err(DhcpServerFault::Socket)
+        Ok(())
+    }
+
+    fn ignore_floods(&self) -> Result<(), DhcpServerFault> {
+        self.socket.ignore(&self.shares.flooded()).map_err(DhcpServerFault::Socket)
     }
 
     fn tell_of_flood(&mut self, sender: &Sender) {
         if let Some(port) = sender.interface()
             && self.log.admits(Instant::now())
         {
-            tracing::warn!("{port}: the host floods the server, so this second's further requests are dropped");
+            tracing::warn!("{port}: the host floods the server, so its requests are dropped until its next turn");
         }
     }
 

@@ -1,13 +1,18 @@
-//! Gives each interface a share of the server's time, so that a flood on one port leaves the others their answers.
+//! Gives each interface a share of the server's time, so that floods on some ports leave the others their answers.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 
 /// An interface may bring so many requests in one of the server's ticks. An honest host needs four for two leases.
 const REQUESTS_A_TICK: u32 = 100;
 
-/// Counts the requests of this tick, by the index of their interface.
+/// Knows the interfaces by their indexes.
 #[derive(Default)]
-pub(super) struct Shares(BTreeMap<usize, u32>);
+pub(super) struct Shares {
+    /// Each interface has brought so many requests in this tick.
+    requests: BTreeMap<usize, u32>,
+    /// These have asked for more than their share, and wait for their turn.
+    flooded: VecDeque<usize>,
+}
 
 /// What becomes of a request.
 #[derive(Debug, PartialEq, Eq)]
@@ -20,19 +25,28 @@ pub(super) enum Share {
 
 impl Shares {
     pub(super) fn take(&mut self, interface: usize) -> Share {
-        let requests = self.0.entry(interface).or_default();
-        let before = *requests;
-        *requests = before.saturating_add(1);
-        match before {
-            ..REQUESTS_A_TICK => Share::Left,
-            REQUESTS_A_TICK => Share::JustUsedUp,
-            _ => Share::UsedUp,
+        if self.flooded.contains(&interface) {
+            return Share::UsedUp;
         }
+        let requests = self.requests.entry(interface).or_default();
+        if *requests == REQUESTS_A_TICK {
+            self.flooded.push_back(interface);
+            return Share::JustUsedUp;
+        }
+        *requests += 1;
+        Share::Left
     }
 
-    /// Returns the interfaces that have asked for more than their share.
+    /// Begins a tick, in which one flooded interface is heard again: several floods at once would keep the socket's queue
+    /// full. Returns true if there was one.
+    pub(super) fn next_tick(&mut self) -> bool {
+        self.requests.clear();
+        self.flooded.pop_front().is_some()
+    }
+
+    /// Returns the interfaces that are not heard.
     pub(super) fn flooded(&self) -> Vec<usize> {
-        self.0.iter().filter(|(_, requests)| **requests > REQUESTS_A_TICK).map(|(interface, _)| *interface).collect()
+        self.flooded.iter().copied().collect()
     }
 }
 
@@ -47,5 +61,17 @@ mod tests {
         assert!(shares.flooded().is_empty());
         assert_eq!([7, 7, 8].map(|interface| shares.take(interface)), [Share::JustUsedUp, Share::UsedUp, Share::Left]);
         assert_eq!(shares.flooded(), [7]);
+    }
+
+    #[test]
+    fn flooded_interfaces_are_heard_in_turns() {
+        let mut shares = Shares::default();
+        let mut heard_in_a_tick = || {
+            shares.next_tick();
+            let mut answers = |interface| (0..1_000).filter(|_| shares.take(interface) == Share::Left).count();
+            [1, 2, 3].map(&mut answers)
+        };
+        let ticks = [(); 5].map(|()| heard_in_a_tick());
+        assert_eq!(ticks, [[100, 100, 100], [100, 0, 0], [0, 100, 0], [0, 0, 100], [100, 0, 0]]);
     }
 }
