@@ -26,12 +26,15 @@ use crate::{
     config::ProbeFamily,
     controller::{Fetched, Instruction, Report, Retry, Site, StreamEvent},
     desired::Desired,
-    hbn::{HbnContainer, HostPorts, Release, applied_revision, changed_since, edited_files, last_dhcp_requests},
+    hbn::{
+        HbnContainer, HostPorts, Release, applied_revision, changed_files, changed_since, file_digests,
+        last_dhcp_requests,
+    },
     health::{self, Findings, Probe, Severity},
     metadata::MetadataService,
     program::Program,
     render::{DhcpServer, Expectations, HostInterfaces},
-    state::{AppliedDir, Digest, FailedTrials, Marker, StatusFile},
+    state::{AppliedDir, Digest, FailedTrials, FileDigests, Marker, StatusFile, WrittenFiles},
 };
 use dhcp_watch::DhcpWatch;
 use dpu::{Contact, Dpu};
@@ -137,7 +140,7 @@ impl Agent {
             metadata: MetadataService::new(&settings),
             applied,
             drift: DriftWatch::new(period.drift_check, steady_now()),
-            generated_files: GeneratedFiles::default(),
+            generated_files: GeneratedFiles::new(period.pass, period.longest_backoff),
             retry: Retry::new(period.pass, period.longest_backoff),
             fallbacks: Retry::new(period.pass, period.longest_backoff),
             dhcp: DhcpWatch::new(&settings),
@@ -225,10 +228,12 @@ impl Agent {
             self.install_policy().await;
         }
         self.look_for_drift().await;
-        self.look_for_edits();
         self.converge(is_controller_reachable).await;
-        if self.dpu.is_verified() {
-            self.generated_files.applied(|| edited_files(&self.settings.hbn));
+        if self.look_at_files() {
+            Nvue::new(&self.settings.hbn, &self.applied).doubt_applied();
+            self.dpu.drifted();
+            self.converge(is_controller_reachable).await;
+            self.look_at_files();
         }
         if self.desired.cuts_off_host() || !self.policy.is_for(&self.host_interfaces()) {
             self.install_policy().await;
@@ -300,7 +305,7 @@ impl Agent {
         self.retry.reset();
         self.fallbacks.reset();
         self.dhcp.retry_now();
-        self.generated_files = GeneratedFiles::default();
+        self.generated_files.retry_now();
         FailedTrials::forget(&self.applied);
         self.site.retry_now();
     }
@@ -362,10 +367,15 @@ impl Agent {
         }
     }
 
-    /// Checks every few minutes whether somebody else changed NVUE's configuration. If so, it is restored.
+    /// Checks whether somebody else changed NVUE's configuration: every few minutes, and when NVUE's files have changed.
+    /// If so, it is restored.
     async fn look_for_drift(&mut self) {
         let (hbn, now) = (&self.settings.hbn, steady_now());
-        if !self.dpu.is_verified() || !self.drift.is_due(now) {
+        if !self.dpu.is_verified() {
+            return;
+        }
+        let has_other_files = self.written_files().is_some_and(|written| written != file_digests(hbn));
+        if !has_other_files && !self.drift.is_due(now) {
             return;
         }
         self.drift.looks(now);
@@ -392,12 +402,27 @@ impl Agent {
         self.dpu.drifted();
     }
 
-    /// Makes this pass apply the configuration again if somebody has edited a file that NVUE generates.
-    fn look_for_edits(&mut self) {
-        if self.dpu.marker().is_some() && self.generated_files.found(edited_files(&self.settings.hbn)) {
-            Nvue::new(&self.settings.hbn, &self.applied).doubt_applied();
-            self.dpu.drifted();
+    /// Returns what the agent's own last apply has left in the files that NVUE generates. Somebody else's apply changes
+    /// them too, so they do not count if the settings tolerate that.
+    fn written_files(&self) -> Option<FileDigests> {
+        if !self.drift.is_on() {
+            return None;
         }
+        WrittenFiles::of(self.dpu.marker()?, &self.applied)
+    }
+
+    /// Returns true if NVUE has the agent's configuration, but has to write its files again.
+    fn look_at_files(&mut self) -> bool {
+        let Some(marker) = self.dpu.verified_marker() else { return false };
+        let hbn = &self.settings.hbn;
+        let written = self.written_files();
+        if written.is_none()
+            && self.drift.is_on()
+            && let Err(error) = WrittenFiles::record(file_digests(hbn), marker, &self.applied)
+        {
+            tracing::warn!("what NVUE has written cannot be recorded in the state directory: {error}");
+        }
+        self.generated_files.found(changed_files(hbn, written.as_ref()), steady_now())
     }
 
     async fn check(&mut self) -> Findings {

@@ -40,8 +40,9 @@ pub(super) async fn probes(settings: &Settings, containers: Option<&CommandResul
 /// Tells the card's owner of settings that the agent's first apply would overwrite.
 pub(super) fn own_files(hbn: &HbnSection) -> Option<CardRow> {
     let files = foreign_files(hbn)?;
-    let detail =
-        format!("NVUE has not written {files}; `--apply` refuses to overwrite that, and the agent keeps a copy");
+    let detail = format!(
+        "NVUE has not written {files}; `--apply` refuses to overwrite that, and the agent keeps a copy only when it first takes the card over"
+    );
     Some(CardRow::not_checked("configuration outside NVUE", &detail))
 }
 

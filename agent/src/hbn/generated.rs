@@ -4,7 +4,10 @@ use std::path::{Path, PathBuf};
 
 use md5::{Digest as _, Md5};
 
-use crate::config::{HbnSection, under};
+use crate::{
+    config::{HbnSection, under},
+    state::{Digest, FileDigests},
+};
 
 /// Each has its name in a copy, and its path in HBN.
 const FILES: [(&str, &str); 3] =
@@ -19,13 +22,30 @@ fn paths(hbn: &HbnSection) -> [(&'static str, PathBuf); 3] {
     FILES.map(|(name, path)| (name, under(&hbn.root_dir, Path::new(path))))
 }
 
-/// Names the files that are not as NVUE has written them, if there are any. One of the others has to show that this NVUE
-/// writes its checksum.
-pub(crate) fn edited_files(hbn: &HbnSection) -> Option<String> {
-    let is_intact = |path: &Path| types::read_file(path, crate::MAX_FILE_BYTES).is_ok_and(|bytes| is_from_nvue(&bytes));
-    let edited = paths(hbn).into_iter().filter(|(_, path)| !is_intact(path));
-    let names = Vec::from_iter(edited.map(|(_, path)| path.display().to_string()));
-    if names.is_empty() || names.len() == FILES.len() { None } else { Some(names.join(", ")) }
+/// Returns the digests of the files that can be read.
+pub(crate) fn file_digests(hbn: &HbnSection) -> FileDigests {
+    let digests = paths(hbn).into_iter().filter_map(|(_, path)| Digest::of_file(&path).ok().map(|it| (path, it)));
+    digests.collect()
+}
+
+/// Names the files that differ from those that were `written`, or that lack NVUE's checksum while another file shows that
+/// this NVUE writes one. The checksum also judges files that were not written again when their digests were recorded.
+pub(crate) fn changed_files(hbn: &HbnSection, written: Option<&FileDigests>) -> Option<String> {
+    let files = paths(hbn).map(|(_, path)| {
+        let bytes = types::read_file(&path, crate::MAX_FILE_BYTES).ok();
+        (path, bytes)
+    });
+    let has_checksum = |bytes: &Option<Vec<u8>>| bytes.as_deref().is_some_and(is_from_nvue);
+    let writes_checksums = files.iter().any(|(_, bytes)| has_checksum(bytes));
+    let mut names = Vec::new();
+    for (path, bytes) in &files {
+        let digest = bytes.as_deref().map(Digest::of_bytes);
+        let differs = written.is_some_and(|written| written.get(path) != digest.as_ref());
+        if differs || (writes_checksums && !has_checksum(bytes)) {
+            names.push(path.display().to_string());
+        }
+    }
+    if names.is_empty() { None } else { Some(names.join(", ")) }
 }
 
 /// Names the files that have settings of which NVUE does not know, if there are any. One that cannot be read counts too.

@@ -12,6 +12,7 @@ mod lock;
 mod marker;
 mod private_file;
 mod status;
+mod written_files;
 
 pub(crate) use builds::{Build, Builds, FailedBuild};
 pub(crate) use controllers::KnownControllers;
@@ -25,3 +26,4 @@ pub(crate) use marker::{AppliedDir, Marker, Note, Versions, timestamp};
 pub use private_file::MAX_FILE_BYTES;
 pub(crate) use private_file::{modified, remove, write_private, write_public};
 pub use status::{LastResponse, Runs, StatusFile};
+pub(crate) use written_files::{FileDigests, WrittenFiles};
