@@ -19,6 +19,7 @@ impl Site {
     /// A host has booted, or its discovery image asks for work.
     pub(crate) async fn host_looks(&mut self, at: usize) -> Result<()> {
         let name = self.hosts[at].name.clone();
+        self.hosts[at].is_starting = false;
         self.hosts[at].next_look = self.clock.elapsed() + Duration::from_secs(self.rng.u64(40..90));
         if self.controller.database.is_killed() {
             return Ok(());

@@ -131,6 +131,8 @@ pub(crate) struct Host {
     pub(crate) rented: Option<(String, u32)>,
     /// When it has booted, or its discovery image asks for work again.
     pub(crate) next_look: Duration,
+    /// It has been restarted, and its console still shows the firmware.
+    pub(crate) is_starting: bool,
     /// The count of faults that lose events when this controller last evaluated it.
     pub(crate) lost_events: Option<u64>,
 }

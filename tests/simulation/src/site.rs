@@ -163,6 +163,7 @@ impl Site {
             power_losses: 0,
             rented: None,
             next_look: Duration::ZERO,
+            is_starting: false,
             lost_events: None,
         });
         let dpus = places.into_iter().map(|(n, index)| {

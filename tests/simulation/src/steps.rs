@@ -147,6 +147,7 @@ impl Site {
             let lost_power = host.power_losses != machine.power_losses;
             if host.boots != machine.boots || !machine.on {
                 host.system = System::None;
+                host.is_starting = machine.on;
                 let up = if machine.on { now + boot } else { now + Duration::from_secs(30) };
                 host.next_look = if host.boots == machine.boots { host.next_look.max(now) } else { up };
             }

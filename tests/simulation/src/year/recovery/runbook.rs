@@ -48,7 +48,10 @@ pub(super) async fn look_after_site(site: &mut Site) -> Result<()> {
     }
     if !is_paused {
         for at in lost_hand_overs {
-            // The operator asks the tenant, or looks at the console.
+            // The operator asks the tenant, or looks at the console. That shows nothing while the host starts.
+            if site.hosts[at].is_starting {
+                continue;
+            }
             if site.running_system(at).is_some()
                 || site.world.tenants.on_host(at).is_some_and(|server| server.is_stopped)
             {
