@@ -12,6 +12,8 @@ pub(super) struct Shares {
     requests: BTreeMap<usize, u32>,
     /// These have asked for more than their share, and wait for their turn.
     flooded: VecDeque<usize>,
+    /// So many of those got their turn in this tick, unless a flood has been seen since.
+    calm_turns: usize,
 }
 
 /// What becomes of a request.
@@ -31,6 +33,7 @@ impl Shares {
         let requests = self.requests.entry(interface).or_default();
         if *requests == REQUESTS_A_TICK {
             self.flooded.push_back(interface);
+            self.calm_turns = 0;
             return Share::JustUsedUp;
         }
         *requests += 1;
@@ -38,10 +41,12 @@ impl Shares {
     }
 
     /// Begins a tick, in which one flooded interface is heard again: several floods at once would keep the socket's queue
-    /// full. Returns true if there was one.
+    /// full. After a tick without a flood, twice as many are heard as in that one. Returns true if any was waiting.
     pub(super) fn next_tick(&mut self) -> bool {
         self.requests.clear();
-        self.flooded.pop_front().is_some()
+        self.calm_turns = (2 * self.calm_turns).max(1).min(self.flooded.len());
+        self.flooded.drain(..self.calm_turns);
+        self.calm_turns > 0
     }
 
     /// Returns the interfaces that are not heard.
@@ -61,6 +66,19 @@ mod tests {
         assert!(shares.flooded().is_empty());
         assert_eq!([7, 7, 8].map(|interface| shares.take(interface)), [Share::JustUsedUp, Share::UsedUp, Share::Left]);
         assert_eq!(shares.flooded(), [7]);
+    }
+
+    #[test]
+    fn all_interfaces_are_heard_soon_after_their_floods() {
+        let mut shares = Shares::default();
+        for interface in 0..31 {
+            while shares.take(interface) == Share::Left {}
+        }
+        let waiting = [(); 5].map(|()| {
+            shares.next_tick();
+            shares.flooded().len()
+        });
+        assert_eq!(waiting, [30, 28, 24, 16, 0]);
     }
 
     #[test]

@@ -5,7 +5,7 @@ use std::{cell::Cell, time::Duration};
 use super::outcome::{APPLY, NvueDone, NvueFault};
 use crate::{
     parse::Revision,
-    state::{AppliedDir, Note, WrittenFiles},
+    state::{AppliedDir, Note},
 };
 
 /// The longest time that an apply can take.
@@ -143,11 +143,8 @@ impl<'a> Journal<'a> {
         self.applied.age(Note::Applying).is_some_and(|age| age < MAX_APPLY)
     }
 
-    /// The operator's command after a change has run, so the files that NVUE generates are as they should stay.
+    /// The operator's command after a change has run.
     pub(super) fn command_ran(&self) {
-        if let Err(error) = WrittenFiles::forget(self.applied) {
-            tracing::error!("the record of NVUE's former files cannot be removed from the state directory: {error}");
-        }
         self.note(Note::Applying, false);
     }
 
