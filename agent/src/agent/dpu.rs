@@ -146,6 +146,10 @@ impl Dpu {
         }
     }
 
+    pub(super) fn is_hbn_silent(&self) -> bool {
+        self.is_hbn_silent
+    }
+
     /// The marker, verified or not.
     pub(super) fn marker(&self) -> Option<&Marker> {
         match &self.running {

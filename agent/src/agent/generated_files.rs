@@ -1,12 +1,33 @@
-//! Decides when NVUE has to write its files again, because somebody has changed them. NVUE's own comparison does not see
-//! such a change. `agent` reads the files.
+//! Decides when NVUE has to write its files again, because somebody may have changed them. NVUE's own comparison does not
+//! see such a change. `agent` reads the files.
 
 use std::time::{Duration, Instant};
 
 use crate::{
     controller::Retry,
     health::{Findings, Probe, Severity},
+    state::FileDigests,
 };
+
+/// How the files compare with those that the agent's own apply has left.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum Comparison {
+    Same,
+    /// These files differ, are gone or are new.
+    Changed(String),
+    /// What that apply has left is not on record.
+    Unknown,
+}
+
+impl Comparison {
+    pub(super) fn of(written: Option<&FileDigests>, present: &FileDigests) -> Self {
+        let Some(written) = written else { return Self::Unknown };
+        let changed = written.keys().filter(|path| written.get(*path) != present.get(*path));
+        let added = present.keys().filter(|path| !written.contains_key(*path));
+        let names = Vec::from_iter(changed.chain(added).map(|path| path.display().to_string()));
+        if names.is_empty() { Self::Same } else { Self::Changed(names.join(", ")) }
+    }
+}
 
 /// Follows the files that NVUE generates.
 pub(super) struct GeneratedFiles {
@@ -23,8 +44,10 @@ enum State {
     Repairing(String),
     /// NVUE has just written these again.
     Restored(String),
-    /// An apply has left these as they were, so another one would only disturb the host.
-    Unrestorable(String),
+    /// NVUE is to write the files again, so that they come on record.
+    Learning,
+    /// That has left no record, so another apply would only disturb the host.
+    Unrecorded,
 }
 
 impl GeneratedFiles {
@@ -32,25 +55,28 @@ impl GeneratedFiles {
         Self { state: State::Intact, repairs: Retry::new(first_pause, longest_pause) }
     }
 
-    /// Takes in which files are changed while NVUE has the agent's configuration. Returns true if that calls for an apply.
-    pub(super) fn found(&mut self, changed: Option<String>, now: Instant) -> bool {
+    /// Takes in a look at the files while NVUE has the agent's configuration. Returns true if that calls for an apply.
+    pub(super) fn found(&mut self, comparison: Comparison, now: Instant) -> bool {
         let state = std::mem::replace(&mut self.state, State::Intact);
-        self.state = match (state, changed) {
-            (State::Repairing(files), None) => State::Restored(files),
-            (State::Repairing(_), Some(left)) => State::Unrestorable(left),
-            (State::Unrestorable(known), Some(files)) if known == files => State::Unrestorable(known),
-            (_, None) => {
+        self.state = match (state, comparison) {
+            (State::Repairing(files), Comparison::Same) => State::Restored(files),
+            (_, Comparison::Same) => {
                 self.repairs.reset();
                 State::Intact
             }
-            (_, Some(files)) if !self.repairs.may_try(&(), now) => State::Waiting(files),
-            (_, Some(files)) => {
+            (State::Learning | State::Unrecorded, Comparison::Unknown) => State::Unrecorded,
+            (_, Comparison::Unknown) => {
+                tracing::info!("what NVUE has written is not on record, so it is made to write its files again");
+                State::Learning
+            }
+            (_, Comparison::Changed(files)) if !self.repairs.may_try(&(), now) => State::Waiting(files),
+            (_, Comparison::Changed(files)) => {
                 tracing::warn!("somebody else has changed {files}, so NVUE is made to write its files again");
                 self.repairs.failed((), now);
                 State::Repairing(files)
             }
         };
-        matches!(self.state, State::Repairing(_))
+        matches!(self.state, State::Repairing(_) | State::Learning)
     }
 
     /// Makes the next look repair whatever it finds.
@@ -61,11 +87,14 @@ impl GeneratedFiles {
 
     pub(super) fn report(&self, findings: &mut Findings) {
         let message = match &self.state {
-            State::Intact => return,
+            State::Intact | State::Learning => return,
             State::Waiting(files) => format!("Somebody else changed {files} again; it is put back after a pause"),
             State::Repairing(files) => format!("Somebody else changed {files}"),
             State::Restored(files) => format!("Somebody else changed {files}; it was put back"),
-            State::Unrestorable(files) => format!("Somebody else changed {files}; an apply has not put it back"),
+            State::Unrecorded => {
+                "NVUE's files are not watched, as their digests cannot be stored: mend the state directory, and send SIGHUP"
+                    .to_owned()
+            }
         };
         findings.alert(Probe::ConfigDrift, Some("files"), Severity::Notice, message);
     }
@@ -75,28 +104,24 @@ impl GeneratedFiles {
 mod tests {
     use super::*;
 
-    fn changed() -> Option<String> {
-        Some("frr.conf".to_owned())
-    }
-
     #[test]
-    fn files_that_an_apply_does_not_restore_cause_no_further_one() {
+    fn a_record_that_cannot_be_stored_causes_one_apply() {
         let now = Instant::now();
         let mut files = GeneratedFiles::new(Duration::ZERO, Duration::ZERO);
-        assert_eq!([changed(), changed(), changed()].map(|found| files.found(found, now)), [true, false, false]);
-        assert!(files.found(Some("frr.conf, daemons".to_owned()), now));
+        assert_eq!([(); 3].map(|()| files.found(Comparison::Unknown, now)), [true, false, false]);
     }
 
     #[test]
-    fn a_file_that_is_changed_before_each_pass_is_repaired_with_growing_pauses() {
+    fn a_file_that_is_changed_all_the_time_is_repaired_with_growing_pauses() {
         let start = Instant::now();
         let mut files = GeneratedFiles::new(Duration::from_secs(30), Duration::from_secs(120));
+        let changed = || Comparison::Changed("frr.conf".to_owned());
         let mut repairs = Vec::new();
         for secs in (0..400).step_by(30) {
             let now = start + Duration::from_secs(secs);
             if files.found(changed(), now) {
                 repairs.push(secs);
-                files.found(None, now);
+                assert!(!files.found(changed(), now));
             }
         }
         assert_eq!(repairs, [0, 30, 90, 210, 330]);

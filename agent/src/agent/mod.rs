@@ -26,20 +26,17 @@ use crate::{
     config::ProbeFamily,
     controller::{Fetched, Instruction, Report, Retry, Site, StreamEvent},
     desired::Desired,
-    hbn::{
-        HbnContainer, HostPorts, Release, applied_revision, changed_files, changed_since, file_digests,
-        last_dhcp_requests,
-    },
+    hbn::{HbnContainer, HostPorts, Release, applied_revision, changed_since, file_digests, last_dhcp_requests},
     health::{self, Findings, Probe, Severity},
     metadata::MetadataService,
     program::Program,
     render::{DhcpServer, Expectations, HostInterfaces},
-    state::{AppliedDir, Digest, FailedTrials, FileDigests, Marker, StatusFile, WrittenFiles},
+    state::{AppliedDir, Digest, FailedTrials, Marker, StatusFile, WrittenFiles},
 };
 use dhcp_watch::DhcpWatch;
 use dpu::{Contact, Dpu};
 use drift::DriftWatch;
-use generated_files::GeneratedFiles;
+use generated_files::{Comparison, GeneratedFiles};
 pub use installation::{Inspected, inspect_installation};
 use pacing::Pacing;
 use phase::Phase;
@@ -374,7 +371,7 @@ impl Agent {
         if !self.dpu.is_verified() {
             return;
         }
-        let has_other_files = self.written_files().is_some_and(|written| written != file_digests(hbn));
+        let has_other_files = matches!(self.compare_files(), Some(Comparison::Changed(_)));
         if !has_other_files && !self.drift.is_due(now) {
             return;
         }
@@ -402,27 +399,19 @@ impl Agent {
         self.dpu.drifted();
     }
 
-    /// Returns what the agent's own last apply has left in the files that NVUE generates. Somebody else's apply changes
-    /// them too, so they do not count if the settings tolerate that.
-    fn written_files(&self) -> Option<FileDigests> {
-        if !self.drift.is_on() {
+    /// Compares the files that NVUE generates with those that the agent's own apply has left, if that can and should be
+    /// done now.
+    fn compare_files(&self) -> Option<Comparison> {
+        if !self.drift.is_on() || self.dpu.is_hbn_silent() {
             return None;
         }
-        WrittenFiles::of(self.dpu.marker()?, &self.applied)
+        let written = WrittenFiles::of(&self.dpu.verified_marker()?.nvue, &self.applied);
+        Some(Comparison::of(written.as_ref(), &file_digests(&self.settings.hbn)?))
     }
 
     /// Returns true if NVUE has the agent's configuration, but has to write its files again.
     fn look_at_files(&mut self) -> bool {
-        let Some(marker) = self.dpu.verified_marker() else { return false };
-        let hbn = &self.settings.hbn;
-        let written = self.written_files();
-        if written.is_none()
-            && self.drift.is_on()
-            && let Err(error) = WrittenFiles::record(file_digests(hbn), marker, &self.applied)
-        {
-            tracing::warn!("what NVUE has written cannot be recorded in the state directory: {error}");
-        }
-        self.generated_files.found(changed_files(hbn, written.as_ref()), steady_now())
+        self.compare_files().is_some_and(|comparison| self.generated_files.found(comparison, steady_now()))
     }
 
     async fn check(&mut self) -> Findings {

@@ -22,30 +22,13 @@ fn paths(hbn: &HbnSection) -> [(&'static str, PathBuf); 3] {
     FILES.map(|(name, path)| (name, under(&hbn.root_dir, Path::new(path))))
 }
 
-/// Returns the digests of the files that can be read.
-pub(crate) fn file_digests(hbn: &HbnSection) -> FileDigests {
-    let digests = paths(hbn).into_iter().filter_map(|(_, path)| Digest::of_file(&path).ok().map(|it| (path, it)));
-    digests.collect()
-}
-
-/// Names the files that differ from those that were `written`, or that lack NVUE's checksum while another file shows that
-/// this NVUE writes one. The checksum also judges files that were not written again when their digests were recorded.
-pub(crate) fn changed_files(hbn: &HbnSection, written: Option<&FileDigests>) -> Option<String> {
-    let files = paths(hbn).map(|(_, path)| {
-        let bytes = types::read_file(&path, crate::MAX_FILE_BYTES).ok();
-        (path, bytes)
-    });
-    let has_checksum = |bytes: &Option<Vec<u8>>| bytes.as_deref().is_some_and(is_from_nvue);
-    let writes_checksums = files.iter().any(|(_, bytes)| has_checksum(bytes));
-    let mut names = Vec::new();
-    for (path, bytes) in &files {
-        let digest = bytes.as_deref().map(Digest::of_bytes);
-        let differs = written.is_some_and(|written| written.get(path) != digest.as_ref());
-        if differs || (writes_checksums && !has_checksum(bytes)) {
-            names.push(path.display().to_string());
-        }
+/// Returns the digests of the files that can be read, or `None` if the agent does not see HBN's directories at all.
+pub(crate) fn file_digests(hbn: &HbnSection) -> Option<FileDigests> {
+    let paths = paths(hbn);
+    if !paths.iter().any(|(_, path)| path.parent().is_some_and(Path::is_dir)) {
+        return None;
     }
-    if names.is_empty() { None } else { Some(names.join(", ")) }
+    Some(paths.into_iter().filter_map(|(_, path)| Digest::of_file(&path).ok().map(|digest| (path, digest))).collect())
 }
 
 /// Names the files that have settings of which NVUE does not know, if there are any. One that cannot be read counts too.

@@ -1,40 +1,38 @@
-//! What the files that NVUE generates held after the agent's own last apply. NVUE's checksum in them cannot tell: an
+//! What the files that NVUE generates held right after the agent's own applies. NVUE's checksum in them cannot tell: an
 //! older file, or one of another card, has a valid one too.
 
 use std::{collections::BTreeMap, io, path::PathBuf};
 
-use serde::{Deserialize, Serialize};
-
-use super::{AppliedDir, Digest, Marker, remove, write_private};
+use super::{AppliedDir, Digest, write_private};
 
 const FILE: &str = "written-files.json";
 
 /// Each generated file that the card has, with the digest of its content.
 pub(crate) type FileDigests = BTreeMap<PathBuf, Digest>;
 
-/// The generated files as NVUE has written them for one text.
-#[derive(Serialize, Deserialize)]
-pub(crate) struct WrittenFiles {
-    /// The files are for this text. An older agent that has run in between may have applied another one.
-    nvue: Digest,
-    files: FileDigests,
-}
+/// The generated files for the text that was applied last, and for the marker's text, to which a rollback returns.
+#[derive(Default, serde::Serialize, serde::Deserialize)]
+#[serde(transparent)]
+pub(crate) struct WrittenFiles(BTreeMap<String, FileDigests>);
 
 impl WrittenFiles {
-    /// Returns the record for the marker's configuration, unless it is missing or damaged.
-    pub(crate) fn of(marker: &Marker, applied: &AppliedDir) -> Option<FileDigests> {
-        let bytes = types::read_file(&applied.file(FILE), crate::MAX_FILE_BYTES).ok()?;
-        let record: Self = serde_json::from_slice(&bytes).ok()?;
-        (record.nvue == marker.nvue).then_some(record.files)
+    /// Returns the files for the text with this digest, unless they are not known.
+    pub(crate) fn of(text: &Digest, applied: &AppliedDir) -> Option<FileDigests> {
+        Self::read(applied).0.remove(text.as_str())
     }
 
-    pub(crate) fn record(files: FileDigests, marker: &Marker, applied: &AppliedDir) -> io::Result<()> {
-        let record = Self { nvue: marker.nvue.clone(), files };
+    /// Records the files that NVUE has just written for the text with this digest.
+    pub(crate) fn record(text: &Digest, files: FileDigests, applied: &AppliedDir) -> io::Result<()> {
+        let mut record = Self::read(applied);
+        let marker = applied.marker();
+        record.0.retain(|known, _| marker.as_ref().is_some_and(|marker| marker.nvue.as_str() == known));
+        record.0.insert(text.as_str().to_owned(), files);
         write_private(&applied.file(FILE), &serde_json::to_vec_pretty(&record).map_err(io::Error::other)?)
     }
 
-    /// Drops the record, because NVUE has written the files anew.
-    pub(crate) fn forget(applied: &AppliedDir) -> io::Result<()> {
-        remove(&applied.file(FILE))
+    /// A record that is missing or damaged knows nothing.
+    fn read(applied: &AppliedDir) -> Self {
+        let bytes = types::read_file(&applied.file(FILE), crate::MAX_FILE_BYTES).unwrap_or_default();
+        serde_json::from_slice(&bytes).unwrap_or_default()
     }
 }

@@ -13,7 +13,12 @@ mod trial;
 use std::cell::RefCell;
 
 use self::{attempt::Attempt, command::NvCommand, journal::Journal, outcome::APPLY, rest::NvRest};
-use crate::{config::HbnSection, hbn::run, parse::Diff, state::AppliedDir};
+use crate::{
+    config::HbnSection,
+    hbn::{file_digests, run},
+    parse::Diff,
+    state::{AppliedDir, Digest, WrittenFiles},
+};
 
 pub(crate) use attempt::ReplaceOptions;
 pub(crate) use outcome::{NvueDone, NvueFault};
@@ -23,6 +28,7 @@ pub(crate) struct Nvue<'a> {
     hbn: &'a HbnSection,
     transport: Transport<'a>,
     journal: Journal<'a>,
+    applied: &'a AppliedDir,
 }
 
 /// The way to NVUE that is configured.
@@ -37,7 +43,7 @@ impl<'a> Nvue<'a> {
             Some(rest) => Transport::Rest(NvRest::new(rest, hbn)),
             None => Transport::Command(NvCommand::new(hbn)),
         };
-        Self { hbn, transport, journal: Journal::new(applied) }
+        Self { hbn, transport, journal: Journal::new(applied), applied }
     }
 
     /// Makes NVUE run `text`.
@@ -90,11 +96,23 @@ impl<'a> Nvue<'a> {
             Transport::Rest(nv) => nv.replace(text, &attempt).await,
         };
         let done = done.and_then(|done| attempt.unresolved.into_inner().map_or(Ok(done), Err));
+        if matches!(done, Ok(NvueDone::Applied | NvueDone::OnTrial)) {
+            self.record_files(&Digest::of(&[text.as_bytes()]));
+        }
         journal.close(&done);
         match done {
             // No trial was asked for.
             Ok(NvueDone::OnTrial) if options.trial.is_none() => self.confirm().await.map(|()| NvueDone::Applied),
             done => done,
+        }
+    }
+
+    /// Records the files that NVUE has just written for a text. Any later, somebody else may have changed them.
+    fn record_files(&self, text: &Digest) {
+        if let Some(files) = file_digests(self.hbn)
+            && let Err(error) = WrittenFiles::record(text, files, self.applied)
+        {
+            tracing::warn!("what NVUE has written cannot be recorded in the state directory: {error}");
         }
     }
 
@@ -149,10 +167,17 @@ impl<'a> Nvue<'a> {
             return;
         }
         if !self.hbn.after_apply.is_empty() {
+            let files_before = file_digests(self.hbn);
             match run(&self.hbn.after_apply, &[], self.hbn.command_timeout).await {
                 Ok(output) if output.success() => (),
                 Ok(output) => tracing::warn!("the command after a change failed: {}", output.ending()),
                 Err(fault) => tracing::warn!("the command after a change failed: {fault}"),
+            }
+            // What the command adds to NVUE's files is wanted.
+            if file_digests(self.hbn) != files_before
+                && let Some(marker) = self.applied.marker()
+            {
+                self.record_files(&marker.nvue);
             }
         }
         self.journal.command_ran();

@@ -41,6 +41,31 @@
       then: { reported: V1, runs: V1, files: { etc/frr/frr.conf: NVUE does not expect edits }, alerts: [ConfigDrift files] }
     - then: { commands: [], alerts: [] }
 
+- scenario: files of which there is no record are written again, without an alert
+  settings: { hbn: { root_dir: "{dpu}", nvue_file: /nvue.yaml, policy_dir: /etc/cumulus/acl/policy.d } }
+  steps:
+    - files: { state/applied/written-files.json: null, etc/frr/frr.conf: a, etc/frr/daemons: b, etc/network/interfaces: c }
+      restart: true
+      then: { reported: V1, runs: V1, files: { etc/frr/frr.conf: NVUE does not expect edits }, alerts: [] }
+    - then: { commands: [], alerts: [] }
+
+- scenario: a file that is changed after the agent's last apply, and before it has ended its work, is written again
+  settings: { hbn: { root_dir: "{dpu}", nvue_file: /nvue.yaml, policy_dir: /etc/cumulus/acl/policy.d } }
+  steps:
+    - files: { state/applied/applying: "", etc/frr/frr.conf: null, etc/frr/daemons: null, etc/network/interfaces: null }
+      restart: true
+      then: { runs: V1, files: { etc/frr/frr.conf: NVUE does not expect edits }, alerts: [ConfigDrift files] }
+
+- scenario: what the operator's command adds to a file stays
+  settings:
+    hbn:
+      root_dir: "{dpu}"
+      nvue_file: /nvue.yaml
+      policy_dir: /etc/cumulus/acl/policy.d
+      after_apply: [sh, -c, "echo own line >> {dpu}/etc/frr/frr.conf"]
+  steps:
+    - then: { commands: [], files: { etc/frr/frr.conf: own line }, alerts: [] }
+
 - scenario: the files that the agent's own applies leave count as intact
   settings: { hbn: { root_dir: "{dpu}", nvue_file: /nvue.yaml, policy_dir: /etc/cumulus/acl/policy.d } }
   steps:
