@@ -211,6 +211,15 @@ cases:
       host.reboot_age: 2
     dpu0: { config_refused: true, observed_network_version: V1-T10 }
     expect: { go: Assigned/SwitchToAdminNetwork, does: [] }
+  - name: nor on the admin network, where an accepted DPU leaves a restored release
+    facts:
+      state.path: Assigned/BootingWithDiscoveryImage
+      instance.present: true
+      instance.deletion_requested: true
+      instance.boot_relay: true
+      host.use_admin_network: true
+      host.reboot_age: 2
+    expect: { go: Assigned/SwitchToAdminNetwork, does: [] }
   - name: but behind one that runs an earlier network of the instance
     facts:
       state.path: Assigned/BootingWithDiscoveryImage
