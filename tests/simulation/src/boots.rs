@@ -24,6 +24,10 @@ impl Site {
             return Ok(());
         }
         (self.hosts[at].system, self.hosts[at].image) = (system, None);
+        // The next restart can come before the year's next look at this host.
+        if let Some(board) = self.machines.with(&self.hosts[at].bmc, |machine| machine.board.clone()) {
+            self.world.firmware.note_stages(&board, true);
+        }
         if system == System::Tenant {
             return if self.careless.is_some() { self.boot_disk_as_served(at).await } else { self.boot_disk(at).await };
         }

@@ -89,6 +89,10 @@ async fn look_after_silent_dpu(site: &mut Site, dpu: usize) -> Result<()> {
         site.world.orders.kept_off.remove(&at);
         return Ok(());
     }
+    // The same command answers whether the tenant has got the host, which only that tenant can say.
+    if held_hand_overs(site).contains(&at) {
+        return Ok(());
+    }
     pass_database(site, at).await
 }
 
