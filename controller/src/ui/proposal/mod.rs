@@ -87,7 +87,7 @@ impl Proposal {
             host: record.host.id.clone(),
             instance: record.instance.as_ref().map(|instance| instance.id),
             harm: (!harms.is_empty()).then(|| harms.join(" ")),
-            delay: delay(&action, is_paused, stakes.may_have_unknown_tenant),
+            delay: delay(&action, is_paused, sources.site.ops().may_have_unknown_tenant(record)),
             name,
             action,
             consent,

@@ -36,7 +36,7 @@ impl Stakes {
             former_tenant: Some(snapshot.tenancy.former_tenant.clone()).filter(|tenant| !tenant.is_empty()),
             is_in_danger: is_in_danger(&detail.into_inner().summary.unwrap_or_default()),
             is_flashing: is_flashing(record, &sources.packs.rules().of(record)),
-            may_have_unknown_tenant: ops.may_have_unknown_tenant(record),
+            may_have_unknown_tenant: ops.may_run_other_system(record),
         };
         match &record.instance {
             Some(deleted) if deleted.deletion_requested_at.is_some() => {

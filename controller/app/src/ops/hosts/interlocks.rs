@@ -258,7 +258,8 @@ impl Operations {
 
     /// Returns true if the host may run another tenant's system than the database says. That is so from a restore on, until
     /// the host's DPU has confirmed the database.
-    pub(crate) fn may_run_other_system(&self, record: &HostRecord) -> bool {
+    #[must_use]
+    pub fn may_run_other_system(&self, record: &HostRecord) -> bool {
         let fresh_after = self.store.paused_since().map(|since| self.store.reports_are_fresh_after().unwrap_or(since));
         fresh_after.is_some_and(|after| !has_reported_since(record, after))
             || self.may_have_unknown_tenant(record)
