@@ -3,7 +3,7 @@
 //! # Invariant
 //!
 //! A port whose GUID has been seen on another host's cable is *in doubt*, and is assigned no partition. So is one
-//! that is missing when another host's GUID comes onto its cable. The fabric can raise that doubt, but never end it.
+//! onto whose cable another host's GUID comes. The fabric can raise that doubt, but never end it.
 //!
 //! # The failure that it prevents
 //!
@@ -174,10 +174,11 @@ impl Cabling {
         }
     }
 
-    /// Returns the doubt of a port that is not on the fabric while another host's is on its cable. The two may have changed
-    /// places, with that host still off. A stranger that is on record was judged when it came, perhaps by an earlier release.
+    /// Returns the doubt of a port on whose cable another host's is. The two may have changed places, with that host still
+    /// off or on a new cable. A stranger that is on record was judged when it came, perhaps by an earlier release.
     fn displacement(&self, port: &Port, stranger: Stranger) -> Option<Doubt> {
-        if self.cables.contains_key(&port.guid) || port.place.stranger == Some(stranger) {
+        let is_just_witnessed = port.place.is_vouched && self.cables.contains_key(&port.guid);
+        if is_just_witnessed || port.place.stranger == Some(stranger) {
             return None;
         }
         Some(Doubt::Displaced { by: stranger.guid, host: self.hosts.get(&stranger.guid)?.to_string() })

@@ -33,7 +33,7 @@ pub(super) enum Doubt {
         #[serde(default, skip_serializing_if = "Not::not")]
         has_left: bool,
     },
-    /// While the port was not on the fabric, this other host's GUID was on its cable.
+    /// This other host's GUID has been on the port's cable.
     Displaced { by: Guid, host: String },
     /// The host's BMC shows another adapter in place of the one with this serial number.
     Serial { replaced: String },
@@ -194,7 +194,7 @@ impl Place {
         }));
         match self.stranger {
             Some(Stranger { guid, cable }) if self.known_cables().any(|own| own == cable) => {
-                conflicts.push(format!("has the GUID {guid} on its cable {cable}"));
+                conflicts.push(format!("has had the GUID {guid} on its cable {cable}"));
             }
             Some(Stranger { guid, .. }) => conflicts.push(format!("had the GUID {guid} on its cable")),
             None => {}

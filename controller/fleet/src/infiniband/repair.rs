@@ -24,20 +24,44 @@ pub enum WrongSlot {
     #[error("it has no such slot, only {0}")]
     Unknown(String),
     /// The host has the GUID in this other slot.
-    #[error("it has that GUID in {0}")]
+    #[error("it has that GUID in {0}; if adapters have changed slots, name them all in one command")]
     Other(String),
 }
 
 impl HostPorts {
-    /// Describes the first port that may be in another machine: it is in doubt, or it is still active while another GUID
+    /// Describes each port that may be in another machine: it is in doubt, or it is still active while another GUID
     /// is on its cable.
     #[must_use]
     pub fn mix_up(&self) -> Option<String> {
         let is_mixed_up = |port: &&Port| {
             port.place.is_in_doubt() || (port.place.stranger.is_some() && matches!(port.link, Link::Active(_)))
         };
-        let port = self.ports.iter().find(is_mixed_up)?;
-        Some(format!("{} {}", port.name(), port.place.conflicts().join(", and ")))
+        let describe = |port: &Port| format!("{} {}", port.name(), port.place.conflicts().join(", and "));
+        let all = Vec::from_iter(self.ports.iter().filter(is_mixed_up).map(describe));
+        if all.is_empty() { None } else { Some(all.join("; ")) }
+    }
+
+    /// Takes the word that some of the host's own adapters have changed slots among themselves, and says so. It changes
+    /// nothing unless `found` names all of those.
+    pub fn exchange_slots(&mut self, found: &[(String, Guid)]) -> Vec<String> {
+        let new_slot = |port: &Port| {
+            let (slot, _) = found.iter().find(|(slot, guid)| *guid == port.guid && *slot != port.slot)?;
+            port.is_own().then_some(slot)
+        };
+        let moved = self.ports.iter().filter(|port| new_slot(port).is_some());
+        let left = BTreeSet::from_iter(moved.map(|port| &port.slot));
+        if left != self.ports.iter().filter_map(new_slot).collect() {
+            return Vec::new();
+        }
+        let mut said = Vec::new();
+        for port in &mut self.ports {
+            if let Some(slot) = new_slot(port) {
+                port.slot.clone_from(slot);
+                said.push(format!("{} is the port in {slot}", port.guid));
+            }
+        }
+        self.sort();
+        said
     }
 
     /// Returns the GUIDs that are on the host's cables, or were when a doubt began, and are not its own.
@@ -141,6 +165,9 @@ impl HostPorts {
         vacant.place = vacant.place.moved_to(other_cable);
         if displaced.is_own() {
             vacant.place.stranger = other_cable.map(|cable| Stranger { guid: displaced.guid, cable });
+        } else {
+            vacant.place.stranger = displaced.place.stranger.filter(|seen| Some(seen.cable) == other_cable);
+            vacant.place.is_stranger_unsure = displaced.place.is_stranger_unsure;
         }
     }
 
@@ -156,6 +183,8 @@ impl HostPorts {
     ) -> Option<String> {
         let old = self.ports.iter_mut().find(|port| port.slot == slot && !port.is_gone)?;
         let mut new = Port::new(guid, old.slot.clone(), old.vendor.clone(), old.device.clone(), now);
+        let replaced =
+            if old.usable_lid().is_some() { format!(", in place of the working {}", old.guid) } else { String::new() };
         let old_place = mem::take(&mut old.place);
         // A slot that has lost its adapter to another host may have lost its cable too.
         let expected_cable = if old.is_given_up { None } else { old_place.last_cable() };
@@ -171,7 +200,7 @@ impl HostPorts {
         self.serials = AdapterSerials::default();
         self.drop_gone();
         self.sort();
-        Some(format!("{guid} is the port in {slot}"))
+        Some(format!("{guid} is the port in {slot}{replaced}"))
     }
 
     /// Leaves a GUID to the host that its adapter is in now. Returns the keys that the port may have.

@@ -25,7 +25,7 @@ pub(crate) struct AcceptPartsArgs {
 impl AcceptPartsArgs {
     pub(super) async fn run(self, mut controller: Controller, format: Format) -> Result<String, Failure> {
         let Self { host, missing, moved, ports, take_from } = self;
-        let has_answered = moved.is_some();
+        let has_answered = moved.is_some() || !ports.is_empty();
         let request =
             AcceptPartsRequest { host: host.clone(), missing, moved: moved.unwrap_or_default(), ports, take_from };
         let failure = controller.failure();
@@ -39,8 +39,14 @@ fn text(host: &str, parts: &AcceptedParts, has_answered: bool) -> String {
     if lines.is_empty() {
         lines.push(format!("{host}: the site has seen nothing to take in"));
         if has_answered {
-            lines.push("To correct an earlier answer, name the adapter with --port.".to_owned());
+            lines.push("To correct an earlier answer, or to take in a new adapter, name it with --port.".to_owned());
+        } else {
+            lines.push("It sees a moved InfiniBand cable only while the host is on.".to_owned());
         }
+    } else if has_answered {
+        lines.push(format!(
+            "In a minute, check that `sitectl ib status {host}` has no port left in doubt. Name such a one with --port."
+        ));
     }
     if !parts.missing.is_empty() {
         lines.push(format!("still missing: {}", parts.missing.join(", ")));

@@ -88,7 +88,7 @@ async fn a_guid_that_was_on_another_hosts_cable_has_no_key_until_an_operator_has
     site.round().await;
     assert_eq!(site.keys(1).await, [NO_KEY, RED]);
     assert!(site.alerts(1).await[0].ends_with("of host-2"));
-    assert!(site.alerts(2).await.concat().contains("has the GUID 0x0002c90300000101 on its cable"));
+    assert!(site.alerts(2).await.concat().contains("has had the GUID 0x0002c90300000101 on its cable"));
     assert!(site.details(&id).await.ends_with("InfiniBand is down on 1 of 2 ports: 0002c90300000101"));
 
     // Neither a restart, nor a lost link, nor an agent that reports no cables brings the key back.
@@ -158,6 +158,23 @@ async fn naming_the_ports_corrects_two_wrong_answers() {
 }
 
 #[tokio::test]
+async fn an_answer_that_contradicts_the_other_hosts_names_the_correction() {
+    let database = Database::sqlite();
+    let (mut site, _) = Fabric::cabled(&database).await;
+    site.mix_up().await;
+    site.accept(1, "adapters", false).await.unwrap();
+    site.round().await;
+    let refusal = site.accept(2, "cables", false).await.unwrap_err();
+    assert!(refusal.message().contains("--port 0000:01:00.0/1=0x0002c90300000201 --take-from host-1"), "{refusal:?}");
+
+    site.name_port(2, "0000:01:00.0/1=0x0002c90300000201", "host-1").await.unwrap();
+    site.name_port(1, "0000:01:00.0/1=0x0002c90300000101", "").await.unwrap();
+    site.round().await;
+    site.round().await;
+    assert_eq!(site.first_keys().await, [RED, GREEN]);
+}
+
+#[tokio::test]
 async fn an_operator_has_to_say_for_each_host_what_was_swapped() {
     for (moved, after_first, after_both) in
         [("cables", [RED, NO_KEY], [RED, GREEN]), ("adapters", [NO_KEY, RED], [GREEN, RED])]
@@ -198,6 +215,50 @@ async fn a_new_cable_keeps_the_key_and_is_guarded_at_once() {
     site.status.cables = vec![CableReading { guid: guid(1, 1), switch_guid: 2, switch_port: 0x201 }];
     site.round().await;
     assert_eq!(site.first_keys().await, [NO_KEY; 2]);
+}
+
+#[tokio::test]
+async fn a_port_on_a_new_cable_is_in_doubt_once_another_hosts_guid_is_on_its_old_one() {
+    let database = Database::sqlite();
+    let (mut site, _) = Fabric::cabled(&database).await;
+    site.plug(guid(1, 1), 0x999);
+    site.plug(guid(2, 1), 0x101);
+    site.round().await;
+    assert_eq!(site.first_keys().await, [NO_KEY; 2]);
+    for n in [1, 2] {
+        site.accept(n, "cables", false).await.unwrap();
+    }
+    site.round().await;
+    site.round().await;
+    assert_eq!(site.first_keys().await, [RED, GREEN]);
+}
+
+#[tokio::test]
+async fn the_question_names_every_slot_that_its_answer_settles() {
+    let database = Database::sqlite();
+    let (mut site, _) = Fabric::cabled(&database).await;
+    site.plug(guid(1, 2), 0x202);
+    site.plug(guid(2, 2), 0x102);
+    site.mix_up().await;
+    let question = site.accept(1, "", false).await.unwrap_err();
+    assert!(["0000:01:00.0/1", "0000:02:00.0/1"].iter().all(|slot| question.message().contains(slot)), "{question:?}");
+}
+
+#[tokio::test]
+async fn adapters_that_have_changed_slots_in_their_host_are_named_together() {
+    let database = Database::sqlite();
+    let (mut site, _) = Fabric::cabled(&database).await;
+    site.plug(guid(1, 1), 0x102);
+    site.plug(guid(1, 2), 0x101);
+    site.round().await;
+    let ports = vec!["0000:01:00.0/1=0002c90300000102".to_owned(), "0000:02:00.0/1=0002c90300000101".to_owned()];
+    let request = AcceptPartsRequest { host: "host-1".into(), ports, ..Default::default() };
+    let accepted = site.operators.accept_parts(Request::new(request)).await.unwrap().into_inner().accepted;
+    assert!(accepted.contains(&"0x0002c90300000102 is the port in 0000:01:00.0/1".to_owned()), "{accepted:?}");
+    site.round().await;
+    site.round().await;
+    assert_eq!(site.keys(1).await, [RED; 2]);
+    assert_eq!(site.overview("").await.ports, []);
 }
 
 #[tokio::test]
@@ -261,6 +322,20 @@ async fn a_new_guid_on_the_cable_of_an_unsettled_mix_up_has_to_be_named() {
     site.plug(guid(9, 1), 0x201);
     site.round().await;
     assert!(site.accept(1, "", false).await.unwrap_err().message().contains("--port"));
+    assert!(site.keys(9).await.is_empty());
+}
+
+#[tokio::test]
+async fn a_new_guid_on_the_cable_of_a_host_that_is_off_has_to_be_named() {
+    let database = Database::sqlite();
+    let (mut site, _) = Fabric::cabled(&database).await;
+    site.put_raw_finding(&host(1), "bmc.power", "off").await;
+    site.unplug(guid(1, 1));
+    site.plug(guid(9, 1), 0x101);
+    site.round().await;
+    for moved in ["", "adapters"] {
+        assert!(site.accept(1, moved, false).await.unwrap_err().message().contains("the host is off"));
+    }
     assert!(site.keys(9).await.is_empty());
 }
 

@@ -6,6 +6,7 @@ mod inventory;
 mod partitions;
 mod reach;
 mod repair;
+mod unnamed;
 
 pub(super) use interfaces::{has_ports_for, interface_status, link_trouble};
 pub(super) use inventory::{parse_ports, store_ports};

@@ -1,20 +1,17 @@
 //! Takes in an operator's word on a host's InfiniBand adapters and cables.
 
-use fleet::{
-    Host, HostRecord,
-    infiniband::{HostPorts, Link},
-};
+use fleet::{Host, HostRecord, infiniband::HostPorts};
 use proto::site::AcceptPartsRequest;
 use store::Tx;
 use types::{Timestamp, infiniband::Guid};
 
-use super::inventory::{MAX_PORTS, replace_ports};
-use crate::{
-    ops::{
-        error::{OpError, invalid},
-        names::stored_host,
-    },
-    power,
+use super::{
+    inventory::{MAX_PORTS, replace_ports},
+    unnamed::{ask_what_moved, check_none_is_taken, trusted_strangers},
+};
+use crate::ops::{
+    error::{OpError, invalid},
+    names::stored_host,
 };
 
 const GUID_DIGITS: usize = 16;
@@ -87,15 +84,15 @@ pub(in crate::ops) async fn accept_ports(
     let mut accepted = Vec::new();
     let found = match word {
         Word::CablesMoved => {
+            check_none_is_taken(host, &before)?;
             accepted = after.confirm_adapters();
             Vec::new()
         }
-        Word::NothingMoved | Word::PartsMissing | Word::AdaptersMoved => {
-            let strangers = trusted_strangers(host, &before, word)?;
-            check_in_this_host(record, &before, &strangers, word)?;
-            strangers
+        Word::NothingMoved | Word::PartsMissing | Word::AdaptersMoved => trusted_strangers(record, &before, word)?,
+        Word::Found { ports, .. } => {
+            accepted = after.exchange_slots(ports);
+            ports.clone()
         }
-        Word::Found { ports, .. } => ports.clone(),
     };
     for (slot, guid) in found {
         accepted.extend(put_in_slot(tx, host, &mut after, &slot, guid, word).await?);
@@ -107,66 +104,6 @@ pub(in crate::ops) async fn accept_ports(
     }
     replace_ports(tx, &host.id, &before, &after).await?;
     Ok(accepted)
-}
-
-/// Returns the GUIDs on the host's cables, for a word that names none. Fails if they cannot be taken for its adapters.
-fn trusted_strangers(host: &Host, ports: &HostPorts, word: &Word) -> Result<Vec<(String, Guid)>, OpError> {
-    let strangers = ports.strangers_by_slot();
-    let mix_up = ports.mix_up();
-    if *word != Word::AdaptersMoved
-        && let Some(mix_up) = &mix_up
-    {
-        return Err(ask_what_moved(host, mix_up));
-    }
-    // A word that can be about something else must not give a tenant's key to a new GUID.
-    let has_new_cable = ports.ports.iter().any(|port| port.place.recabling().is_some());
-    let is_ambiguous = *word == Word::PartsMissing || (*word == Word::NothingMoved && has_new_cable);
-    if is_ambiguous && let Some((_, guid)) = strangers.first() {
-        return Err(ask_what_moved(host, &format!("the new GUID {guid} is on a cable of {} too", host.name)));
-    }
-    let has_conflict = ports.ports.iter().any(|port| !port.place.conflicts().is_empty());
-    let taken = ports.ports.iter().find_map(|port| Some((port, port.taken_by.as_ref()?)));
-    if *word == Word::NothingMoved
-        && !strangers.is_empty()
-        && let Some((port, owner)) = taken
-    {
-        return Err(ask_what_moved(host, &format!("{} is a port of {owner}", port.name())));
-    }
-    if strangers.is_empty() && (has_conflict || (*word == Word::AdaptersMoved && taken.is_some())) {
-        return Err(OpError::FailedPrecondition(format!(
-            "the fabric does not show which other adapter is in {}: name it with `--port SLOT=GUID`",
-            host.name
-        )));
-    }
-    Ok(strangers)
-}
-
-/// Refuses a new GUID on the host's cables of which something suggests that it is in another machine.
-fn check_in_this_host(
-    record: &HostRecord,
-    ports: &HostPorts,
-    strangers: &[(String, Guid)],
-    word: &Word,
-) -> Result<(), OpError> {
-    for (slot, guid) in strangers {
-        let Some(port) = ports.ports.iter().find(|port| port.slot == *slot && !port.place.conflicts().is_empty())
-        else {
-            continue;
-        };
-        let is_mixed_up = port.place.is_in_doubt() || port.taken_by.is_some() || matches!(port.link, Link::Active(_));
-        let why = match word {
-            Word::NothingMoved if power::is_off(record) => "the host is off",
-            Word::NothingMoved if port.place.has_open_mix_up() => "that cable is part of a mix-up that is not settled",
-            Word::AdaptersMoved if !is_mixed_up && ports.mix_up().is_some() => "that slot is no part of the mix-up",
-            _ => continue,
-        };
-        return Err(OpError::FailedPrecondition(format!(
-            "{guid} was seen on the cable of {slot}, but {why}. Read the labels of the adapters in {}, and name each new \
-             one with `--port SLOT=GUID`",
-            record.host.name
-        )));
-    }
-    Ok(())
 }
 
 /// Puts a GUID into a slot of the host's `ports`. The host that has had it loses it, if the word allows that.
@@ -207,12 +144,4 @@ async fn put_in_slot(
     tx.release_guid(&owner.id, guid).await?;
     tx.claim_guid(&host.id, guid).await?;
     Ok(said.map(|said| format!("{said}, and no longer one of {}", owner.name)))
-}
-
-fn ask_what_moved(host: &Host, mix_up: &str) -> OpError {
-    OpError::FailedPrecondition(format!(
-        "{mix_up}. Look which adapter is in {}, because the wrong answer can join two tenants. Give `--moved cables` if \
-         it is the one that the site lists, or else `--moved adapters` or `--port SLOT=GUID`",
-        host.name
-    ))
 }
