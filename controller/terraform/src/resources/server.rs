@@ -2,7 +2,7 @@
 
 use std::{
     sync::{Mutex, MutexGuard, PoisonError},
-    time::Duration,
+    time::{Duration, Instant},
 };
 
 use async_trait::async_trait;
@@ -15,7 +15,7 @@ use super::{
     server_plan::{self, DIGEST_PREFIX, SCHEMA},
 };
 use crate::{
-    api::{Api, unless_gone},
+    api::{Api, is_shortage, unless_gone},
     check::{Run, Step},
     error::{Error, Result},
     object::{Object, items},
@@ -46,6 +46,34 @@ impl Server {
 
     fn has_just_released(&self) -> bool {
         self.releases().has_any_within(QUIET_TIME)
+    }
+
+    /// OpenTofu creates a resource while it deletes others. So a shortage counts only if no release follows it.
+    async fn create_after_releases(&self, api: &Api, planned: &Object) -> Result<Object> {
+        let request = creation(planned);
+        let compose = || {
+            let mut body = request.clone();
+            if let Some(former) = self.releases().predecessor_of(planned) {
+                body.insert("replaces".to_owned(), former.into());
+            }
+            let check = json!({"request": body});
+            (body.into(), check)
+        };
+        let mut wait = api.wait();
+        loop {
+            while self.has_just_released() {
+                wait.pause("other servers are being released".to_owned()).await?;
+            }
+            let began = Instant::now();
+            let answer = api.post_when_possible(PATH, "servers", compose).await;
+            if !answer.as_ref().is_err_and(is_shortage) {
+                return answer;
+            }
+            tokio::time::sleep(QUIET_TIME).await;
+            if !self.releases().has_any_within(began.elapsed()) {
+                return answer;
+            }
+        }
     }
 }
 
@@ -126,20 +154,7 @@ impl Resource for Server {
     }
 
     async fn create(&self, api: &Api, planned: &Object) -> Result<Object> {
-        let mut wait = api.wait();
-        while self.has_just_released() {
-            wait.pause("other servers are being released".to_owned()).await?;
-        }
-        let request = creation(planned);
-        let compose = || {
-            let mut body = request.clone();
-            if let Some(former) = self.releases().predecessor_of(planned) {
-                body.insert("replaces".to_owned(), former.into());
-            }
-            let check = json!({"request": body});
-            (body.into(), check)
-        };
-        let created = api.post_when_possible(PATH, "servers", compose).await;
+        let created = self.create_after_releases(api, planned).await;
         self.planned.note_created(planned.text("name"));
         let created = created?;
         let server = items(created.get("servers")).first().ok_or(Error::Incomplete("the server"))?;

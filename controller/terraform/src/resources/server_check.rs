@@ -3,6 +3,7 @@
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::{Mutex, MutexGuard, PoisonError},
+    time::Duration,
 };
 
 use serde_json::{Map, Value as Json, json};
@@ -20,6 +21,8 @@ const NAMED: [(&str, &str); 3] =
     [("image", "rackgate_image"), ("security_group", "rackgate_security_group"), ("partition", "rackgate_partition")];
 /// These decide which hosts a server can get.
 const PLACED_BY: [&str; 4] = ["type", "placement_group", "placement_group_size", "same"];
+/// OpenTofu plans deletions beside creations, in no order. Those that can be planned now have come after this time.
+const PLANNING_TIME: Duration = Duration::from_secs(1);
 
 /// The servers that this run has planned to create or to release, and has not created yet.
 #[derive(Default)]
@@ -76,7 +79,11 @@ impl PlannedServers {
             Step::Creation | Step::Replacement { .. } => self.creation_check(step, config, request, moves),
         };
         leave_out_new_names(run, config, &mut check);
-        let answer = ask(api, run, config, check.clone()).await;
+        let mut answer = ask(api, run, config, check.clone()).await;
+        let is_new = !matches!(step, Step::Update { .. });
+        while is_new && answer.as_ref().is_err_and(is_shortage) && self.add_later_releases(&mut check).await {
+            answer = ask(api, run, config, check.clone()).await;
+        }
         if moves && answer.is_ok() {
             self.check_move(api, config, check).await?;
         }
@@ -89,37 +96,59 @@ impl PlannedServers {
                     "this server could take the place of a successor in the same plan: {refusal}"
                 )))
             }
-            // No deletion in this plan would end such a refusal.
-            Err(refusal) if refusal.has_reason("unknown_name") && matches!(step, Step::Creation) => {
+            // No deletion in this plan is known to end such a refusal.
+            Err(refusal)
+                if (is_shortage(&refusal) || refusal.has_reason("unknown_name")) && matches!(step, Step::Creation) =>
+            {
                 run.judge_beside_successors(&format!("the server `{}`", config.text("name")), Err(refusal))
             }
             answer => answer,
         }
     }
 
+    /// Waits for the plan's other deletions. Returns true if it has added any to a check.
+    async fn add_later_releases(&self, check: &mut Json) -> bool {
+        tokio::time::sleep(PLANNING_TIME).await;
+        let planned = self.planned();
+        let has_more = planned.released.len() > items(&check["released"]).len();
+        if has_more {
+            check["released"] = json!(planned.released);
+            check["broken"] = json!(planned.broken);
+        }
+        has_more
+    }
+
     /// Refuses a successor with a new placement that needs a host to which another successor returns.
     async fn check_move(&self, api: &Api, config: &Object, mut check: Json) -> Result<()> {
-        {
-            let planned = self.planned();
-            let others = || planned.by_name.iter().filter(|(name, _)| *name != config.text("name")).map(|(_, it)| it);
-            let returning = others().filter(|other| !other.moves).filter_map(|other| other.predecessor.as_ref());
-            let placement = config.body(&PLACED_BY);
-            let rivals =
-                others().filter(|other| other.placement == placement && (other.moves || other.predecessor.is_none()));
-            // More servers have been planned since the check was composed.
-            check["released"] = planned.released.iter().map(String::as_str).collect();
-            // The site does not count the hosts of broken servers.
-            check["broken"] = returning.chain(&planned.broken).map(String::as_str).collect();
-            check["others"] = rivals.count().into();
-            check["others_elsewhere"] = 0.into();
+        loop {
+            self.count_for_move(config, &mut check);
+            match api.check("servers", check.clone()).await {
+                Err(refusal) if refusal.has_reason("no_capacity") => {
+                    if !self.add_later_releases(&mut check).await {
+                        return Err(Error::Contradiction(format!(
+                            "its new placement needs hosts to which other successors of this plan return: free some there \
+                             first ({refusal})"
+                        )));
+                    }
+                }
+                answer => return answer.map(drop),
+            }
         }
-        match api.check("servers", check).await {
-            Err(refusal) if is_shortage(&refusal) => Err(Error::Contradiction(format!(
-                "its new placement needs hosts to which other successors of this plan return: free some there first \
-                 ({refusal})"
-            ))),
-            answer => answer.map(drop),
-        }
+    }
+
+    /// Makes a check count the servers that have been planned so far, without the hosts to which successors return.
+    fn count_for_move(&self, config: &Object, check: &mut Json) {
+        let planned = self.planned();
+        let others = || planned.by_name.iter().filter(|(name, _)| *name != config.text("name")).map(|(_, it)| it);
+        let returning = others().filter(|other| !other.moves).filter_map(|other| other.predecessor.as_ref());
+        let placement = config.body(&PLACED_BY);
+        let rivals =
+            others().filter(|other| other.placement == placement && (other.moves || other.predecessor.is_none()));
+        check["released"] = json!(planned.released);
+        // The site does not count the hosts of broken servers.
+        check["broken"] = returning.chain(&planned.broken).map(String::as_str).collect();
+        check["others"] = rivals.count().into();
+        check["others_elsewhere"] = 0.into();
     }
 
     fn has_successor_like(&self, config: &Object) -> bool {
