@@ -38,7 +38,7 @@ pub(super) struct GeneratedFiles {
 
 enum State {
     Intact,
-    /// These are changed once more, and the pause since their last repair is not over.
+    /// These are changed still or again, and the pause since their last repair is not over.
     Waiting(String),
     /// These are changed, and NVUE is to write them again.
     Repairing(String),
@@ -88,7 +88,7 @@ impl GeneratedFiles {
     pub(super) fn report(&self, findings: &mut Findings) {
         let message = match &self.state {
             State::Intact | State::Learning => return,
-            State::Waiting(files) => format!("Somebody else changed {files} again; it is put back after a pause"),
+            State::Waiting(files) => format!("Somebody else changed {files}, and a repair has not lasted; the next one follows after a pause"),
             State::Repairing(files) => format!("Somebody else changed {files}"),
             State::Restored(files) => format!("Somebody else changed {files}; it was put back"),
             State::Unrecorded => {

@@ -22,7 +22,7 @@ use types::{HealthAlert, HealthReport, steady_now, system_now};
 
 use crate::{
     Settings,
-    apply::{Nvue, Policy, Representors, silence_builtin_server},
+    apply::{Nvue, Policy, Representors, keep_overwritten, silence_builtin_server},
     config::ProbeFamily,
     controller::{Fetched, Instruction, Report, Retry, Site, StreamEvent},
     desired::Desired,
@@ -227,6 +227,7 @@ impl Agent {
         self.look_for_drift().await;
         self.converge(is_controller_reachable).await;
         if self.look_at_files() {
+            keep_overwritten(&self.settings);
             Nvue::new(&self.settings.hbn, &self.applied).doubt_applied();
             self.dpu.drifted();
             self.converge(is_controller_reachable).await;

@@ -31,6 +31,18 @@ pub(crate) fn file_digests(hbn: &HbnSection) -> Option<FileDigests> {
     Some(paths.into_iter().filter_map(|(_, path)| Digest::of_file(&path).ok().map(|digest| (path, digest))).collect())
 }
 
+/// Returns what the files should be after an apply. One that is still as `before`, without NVUE's checksum, was not written.
+/// It keeps its `former` digest, so that an edit which NVUE has left alone does not become the norm.
+pub(crate) fn as_written(mut files: FileDigests, before: &FileDigests, former: FileDigests) -> FileDigests {
+    for (path, digest) in former {
+        let is_untouched = before.get(&path).is_some_and(|old| files.get(&path) == Some(old));
+        if is_untouched && !types::read_file(&path, crate::MAX_FILE_BYTES).is_ok_and(|bytes| is_from_nvue(&bytes)) {
+            files.insert(path, digest);
+        }
+    }
+    files
+}
+
 /// Names the files that have settings of which NVUE does not know, if there are any. One that cannot be read counts too.
 pub(crate) fn foreign_files(hbn: &HbnSection) -> Option<String> {
     let is_nvues = |path: &Path| {
@@ -56,6 +68,16 @@ fn is_blank(bytes: &[u8]) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_edit_that_an_apply_has_left_alone_does_not_count_as_written() {
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("frr.conf");
+        std::fs::write(&path, "edit").unwrap();
+        let with = |text: &str| FileDigests::from([(path.clone(), Digest::of_bytes(text.as_bytes()))]);
+        assert_eq!(as_written(with("edit"), &with("edit"), with("own")), with("own"));
+        assert_eq!(as_written(with("edit"), &with("own"), with("own")), with("edit"));
+    }
 
     #[test]
     fn only_a_file_with_its_own_checksum_is_from_nvue() {

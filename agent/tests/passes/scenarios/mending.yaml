@@ -46,7 +46,11 @@
   steps:
     - files: { state/applied/written-files.json: null, etc/frr/frr.conf: a, etc/frr/daemons: b, etc/network/interfaces: c }
       restart: true
-      then: { reported: V1, runs: V1, files: { etc/frr/frr.conf: NVUE does not expect edits }, alerts: [] }
+      then:
+        reported: V1
+        runs: V1
+        files: { etc/frr/frr.conf: NVUE does not expect edits, state/overwritten/daemons: b }
+        alerts: []
     - then: { commands: [], alerts: [] }
 
 - scenario: a file that is changed after the agent's last apply, and before it has ended its work, is written again
