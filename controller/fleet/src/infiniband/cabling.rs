@@ -86,6 +86,7 @@ impl Cabling {
         for port in &mut host.ports {
             port.place.left_cables.retain(|cable| !self.owners.contains_key(cable));
         }
+        self.keep_freed_cables(host);
         let owners = Vec::from_iter(host.ports.iter().map(|port| self.other_owner(port, host)));
         for (port, owner) in host.ports.iter_mut().zip(owners).filter(|(port, _)| port.is_own()) {
             self.locate_port(port, owner);
@@ -121,6 +122,20 @@ impl Cabling {
         let is_lost = |cable: &Cable| self.settled.get(cable).is_some_and(|guid| !host.has(*guid));
         for cable in Vec::from_iter(host.known_cables().filter(is_lost)) {
             host.ports.iter_mut().for_each(|port| port.place.disown(cable));
+        }
+    }
+
+    /// Gives the cable that a port has left to the sibling whose cable it has taken, if that one is not on the fabric. The
+    /// cable still leads to this host, so another host's adapter on it has to raise a doubt.
+    fn keep_freed_cables(&self, host: &mut HostPorts) {
+        let moved = |port: &Port| Some((port.place.last_cable()?, *self.cables.get(&port.guid)?));
+        let moves = Vec::from_iter(host.ports.iter().filter(|port| port.is_own()).filter_map(moved));
+        for (freed, taken) in moves.into_iter().filter(|(from, to)| from != to) {
+            let is_displaced =
+                |port: &&mut Port| port.place.last_cable() == Some(taken) && !self.cables.contains_key(&port.guid);
+            if let Some(sibling) = host.ports.iter_mut().find(is_displaced) {
+                sibling.place.new_cable = Some(freed).filter(|freed| sibling.place.cable != Some(*freed));
+            }
         }
     }
 

@@ -176,7 +176,8 @@ impl HostPorts {
     }
 
     /// Returns true if the host has a port with this GUID, and no other host has.
-    pub(super) fn has(&self, guid: Guid) -> bool {
+    #[must_use]
+    pub fn has(&self, guid: Guid) -> bool {
         self.ports.iter().any(|port| port.guid == guid && port.is_own())
     }
 

@@ -262,6 +262,34 @@ async fn adapters_that_have_changed_slots_in_their_host_are_named_together() {
 }
 
 #[tokio::test]
+async fn a_cable_that_a_port_has_left_for_its_dead_siblings_is_still_guarded() {
+    let database = Database::sqlite();
+    let (mut site, _) = Fabric::cabled(&database).await;
+    site.unplug(guid(1, 2));
+    site.plug(guid(1, 1), 0x102);
+    site.round().await;
+    site.accept(1, "", false).await.unwrap();
+    site.round().await;
+    site.plug(guid(2, 1), 0x101);
+    site.round().await;
+    assert_eq!(site.first_keys().await, [RED, NO_KEY]);
+}
+
+#[tokio::test]
+async fn a_mistyped_slot_is_corrected_in_any_order() {
+    let database = Database::sqlite();
+    let (mut site, _) = Fabric::cabled(&database).await;
+    site.unplug(guid(1, 1));
+    site.plug(guid(9, 1), 0x101);
+    site.round().await;
+    site.name_port(1, "0000:02:00.0/1=0002c90300000901", "").await.unwrap();
+    let ports = vec!["0000:01:00.0/1=0002c90300000901".to_owned(), "0000:02:00.0/1=0002c90300000102".to_owned()];
+    let request = AcceptPartsRequest { host: "host-1".into(), ports, ..Default::default() };
+    let accepted = site.operators.accept_parts(Request::new(request)).await.unwrap().into_inner().accepted;
+    assert!(accepted.contains(&"0x0002c90300000901 is the port in 0000:01:00.0/1".to_owned()), "{accepted:?}");
+}
+
+#[tokio::test]
 async fn the_site_does_not_guess_between_two_guids_that_were_on_a_cable() {
     let database = Database::sqlite();
     let (mut site, _) = Fabric::cabled(&database).await;

@@ -91,7 +91,10 @@ pub(in crate::ops) async fn accept_ports(
         Word::NothingMoved | Word::PartsMissing | Word::AdaptersMoved => trusted_strangers(record, &before, word)?,
         Word::Found { ports, .. } => {
             accepted = after.exchange_slots(ports);
-            ports.clone()
+            let mut ports = ports.clone();
+            // A GUID can go into its slot only once another one has displaced it from a wrong slot.
+            ports.sort_by_key(|(_, guid)| after.has(*guid));
+            ports
         }
     };
     for (slot, guid) in found {
