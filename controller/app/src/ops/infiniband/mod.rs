@@ -7,7 +7,9 @@ mod partitions;
 mod reach;
 mod repair;
 mod unnamed;
+mod word;
 
 pub(super) use interfaces::{has_ports_for, interface_status, link_trouble};
 pub(super) use inventory::{parse_ports, store_ports};
-pub(super) use repair::{Word, accept_ports};
+pub(super) use repair::accept_ports;
+pub(super) use word::Word;

@@ -6,7 +6,7 @@ use fleet::{
 };
 use types::infiniband::Guid;
 
-use super::repair::Word;
+use super::word::Word;
 use crate::{ops::error::OpError, power};
 
 /// Returns the GUIDs on the host's cables, each with its slot. Fails if they cannot be taken for its adapters.
