@@ -67,6 +67,8 @@
     - then: { commands: [] }
 
 - scenario: what runs already is acknowledged without an apply
+  # An agent that watches NVUE's files has those written again, as in mending.yaml.
+  settings: { period: { drift_check_secs: 0 } }
   steps:
     # An agent without any memory, on a DPU that runs what is desired.
     - files: { state: null }

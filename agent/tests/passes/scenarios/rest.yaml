@@ -27,7 +27,8 @@
 
 - scenario: by REST, what runs already is dropped and acknowledged
   rest: true
-  settings: *at_once
+  # An agent that watches NVUE's files has those written again, as in mending.yaml.
+  settings: { hbn: { confirm_secs: 0, command_timeout_secs: 5 }, period: { drift_check_secs: 0 } }
   steps:
     # An agent without a memory. A revision that equals the applied one never becomes applied: nobody may wait for it.
     - files: { state: null }
@@ -85,7 +86,7 @@
 - scenario: a revision that never ends is of unknown outcome
   rest: true
   start: nothing
-  settings: { hbn: { confirm_secs: 0, command_timeout_secs: 3 } }
+  settings: { hbn: { confirm_secs: 0, command_timeout_secs: 3 }, period: { drift_check_secs: 0 } }
   steps:
     - controller: V1
       faults: [{ on: poll, exit: 0, says: '{"state": "apply"}' }]
