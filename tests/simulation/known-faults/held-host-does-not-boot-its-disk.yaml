@@ -1,4 +1,7 @@
-title: After a restore, the operator takes a held host that is just restarting for one that its tenant has never got
+title: A host that is held for a lost hand-over boots no system when it restarts, so the operator takes it for unused
+shows:
+  - check: harm
+    says: ["is interrupted unasked, against a proof, by resetting the machine", "after the database has gone back to before its hand-over"]
 events:
   - tenants: {do: create_server, tenant: amber, name: web, host: 1}
   - wait: 20
