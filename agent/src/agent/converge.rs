@@ -14,7 +14,7 @@ use crate::{
         on_disk, plan, restore,
     },
     desired::Target,
-    hbn::applied_revision,
+    hbn::{applied_revision, is_nvue_away},
     state::{Digest, FailedTrials},
 };
 
@@ -28,18 +28,20 @@ const FILE_TIME_LAG: Duration = Duration::from_millis(20);
 
 impl Agent {
     /// Brings the DPU to its target. That comes first even after HBN's start, so that a port which its tenant has closed
-    /// stays closed. If it cannot run, and what runs is not known, the last good configuration comes back.
-    pub(super) async fn converge(&mut self, is_controller_reachable: bool) {
+    /// stays closed. If it cannot run, and what runs is not known, the last good configuration comes back. Returns false if it
+    /// has left the DPU alone.
+    pub(super) async fn converge(&mut self, is_controller_reachable: bool) -> bool {
         let was_verified = self.dpu.is_verified();
         let is_paused = self.desired.target().is_some_and(|target| !self.retry.may_try(&attempt(target), steady_now()));
         let due = self.due_target();
-        let is_being_tried = is_paused || due.is_some();
+        let is_due = due.is_some();
         if let Some(target) = due {
             self.try_target(target, is_controller_reachable).await;
         }
         if !was_verified && !self.desired.cuts_off_host() {
-            self.fall_back(is_being_tried).await;
+            self.fall_back(is_paused || is_due).await;
         }
+        is_due || !was_verified
     }
 
     /// An attempt that fails brings the last good configuration back by itself. Only a public address that the controller
@@ -122,7 +124,12 @@ impl Agent {
         if target.cuts_off_host() && self.representors.are_down() {
             reason += "; the host's representors are down, so it is cut off";
         }
-        if fault.cause == Cause::NvueAway {
+        let is_away = match fault.cause {
+            Cause::NvueAway => true,
+            Cause::NvueFailed | Cause::Other => is_nvue_away(&self.settings.hbn).await,
+            Cause::Refused | Cause::FailedTrial | Cause::NoSessions => false,
+        };
+        if is_away {
             tracing::warn!("{reason}; the agent waits for HBN");
         } else {
             let pause = self.retry.failed(attempt(&target), steady_now());

@@ -17,11 +17,12 @@ pub(super) enum Comparison {
     Changed(String),
     /// What that apply has left is not on record.
     Unknown,
+    /// It is not on record, and the state directory takes no record.
+    Unrecordable,
 }
 
 impl Comparison {
-    pub(super) fn of(written: Option<&FileDigests>, present: &FileDigests) -> Self {
-        let Some(written) = written else { return Self::Unknown };
+    pub(super) fn of(written: &FileDigests, present: &FileDigests) -> Self {
         let changed = written.keys().filter(|path| written.get(*path) != present.get(*path));
         let added = present.keys().filter(|path| !written.contains_key(*path));
         let names = Vec::from_iter(changed.chain(added).map(|path| path.display().to_string()));
@@ -46,7 +47,7 @@ enum State {
     Restored(String),
     /// NVUE is to write the files again, so that they come on record.
     Learning,
-    /// That has left no record, so another apply would only disturb the host.
+    /// There is no record, and an apply would only disturb the host for now.
     Unrecorded,
 }
 
@@ -64,9 +65,11 @@ impl GeneratedFiles {
                 self.repairs.reset();
                 State::Intact
             }
-            (State::Learning | State::Unrecorded, Comparison::Unknown) => State::Unrecorded,
+            (_, Comparison::Unrecordable) => State::Unrecorded,
+            (_, Comparison::Unknown) if !self.repairs.may_try(&(), now) => State::Unrecorded,
             (_, Comparison::Unknown) => {
                 tracing::info!("what NVUE has written is not on record, so it is made to write its files again");
+                self.repairs.failed((), now);
                 State::Learning
             }
             (_, Comparison::Changed(files)) if !self.repairs.may_try(&(), now) => State::Waiting(files),
@@ -88,12 +91,13 @@ impl GeneratedFiles {
     pub(super) fn report(&self, findings: &mut Findings) {
         let message = match &self.state {
             State::Intact | State::Learning => return,
-            State::Waiting(files) => format!("Somebody else changed {files}, and a repair has not lasted; the next one follows after a pause"),
+            State::Waiting(files) => format!(
+                "Somebody else changed {files}, and a repair has not lasted; the next one follows after a pause"
+            ),
             State::Repairing(files) => format!("Somebody else changed {files}"),
             State::Restored(files) => format!("Somebody else changed {files}; it was put back"),
             State::Unrecorded => {
-                "NVUE's files are not watched, as their digests cannot be stored: mend the state directory, and send SIGHUP"
-                    .to_owned()
+                "NVUE's files are not watched while the state directory takes no record of them".to_owned()
             }
         };
         findings.alert(Probe::ConfigDrift, Some("files"), Severity::Notice, message);
@@ -105,10 +109,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_record_that_cannot_be_stored_causes_one_apply() {
+    fn the_files_come_on_record_as_soon_as_that_can_be_stored() {
         let now = Instant::now();
-        let mut files = GeneratedFiles::new(Duration::ZERO, Duration::ZERO);
-        assert_eq!([(); 3].map(|()| files.found(Comparison::Unknown, now)), [true, false, false]);
+        let mut files = GeneratedFiles::new(Duration::from_secs(30), Duration::from_secs(120));
+        let looks = [Comparison::Unrecordable, Comparison::Unrecordable, Comparison::Unknown, Comparison::Unknown];
+        assert_eq!(looks.map(|comparison| files.found(comparison, now)), [false, false, true, false]);
     }
 
     #[test]

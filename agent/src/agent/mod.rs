@@ -26,7 +26,10 @@ use crate::{
     config::ProbeFamily,
     controller::{Fetched, Instruction, Report, Retry, Site, StreamEvent},
     desired::Desired,
-    hbn::{HbnContainer, HostPorts, Release, applied_revision, changed_since, file_digests, last_dhcp_requests},
+    hbn::{
+        FileReadings, HbnContainer, HostPorts, Release, applied_revision, changed_since, last_dhcp_requests,
+        sees_generated_files,
+    },
     health::{self, Findings, Probe, Severity},
     metadata::MetadataService,
     program::Program,
@@ -224,14 +227,21 @@ impl Agent {
         if !self.desired.cuts_off_host() {
             self.install_policy().await;
         }
-        self.look_for_drift().await;
-        self.converge(is_controller_reachable).await;
-        if self.look_at_files() {
+        if self.dpu.is_verified() && !self.applied.has_marker() {
+            tracing::warn!("the state directory has lost what runs, so that is verified and recorded again");
+            self.dpu.drifted();
+        }
+        let mut files = self.compare_files();
+        self.look_for_drift(matches!(files, Some(Comparison::Changed(_)))).await;
+        if self.converge(is_controller_reachable).await {
+            files = self.compare_files();
+        }
+        if self.take_in(files) {
             keep_overwritten(&self.settings);
             Nvue::new(&self.settings.hbn, &self.applied).doubt_applied();
             self.dpu.drifted();
             self.converge(is_controller_reachable).await;
-            self.look_at_files();
+            self.take_in(self.compare_files());
         }
         if self.desired.cuts_off_host() || !self.policy.is_for(&self.host_interfaces()) {
             self.install_policy().await;
@@ -367,12 +377,11 @@ impl Agent {
 
     /// Checks whether somebody else changed NVUE's configuration: every few minutes, and when NVUE's files have changed.
     /// If so, it is restored.
-    async fn look_for_drift(&mut self) {
+    async fn look_for_drift(&mut self, has_other_files: bool) {
         let (hbn, now) = (&self.settings.hbn, steady_now());
         if !self.dpu.is_verified() {
             return;
         }
-        let has_other_files = matches!(self.compare_files(), Some(Comparison::Changed(_)));
         if !has_other_files && !self.drift.is_due(now) {
             return;
         }
@@ -406,13 +415,18 @@ impl Agent {
         if !self.drift.is_on() || self.dpu.is_hbn_silent() {
             return None;
         }
-        let written = WrittenFiles::of(&self.dpu.verified_marker()?.nvue, &self.applied);
-        Some(Comparison::of(written.as_ref(), &file_digests(&self.settings.hbn)?))
+        let hbn = &self.settings.hbn;
+        match WrittenFiles::of(&self.dpu.verified_marker()?.nvue, &self.applied) {
+            Some(written) => Some(Comparison::of(&written, &FileReadings::take(hbn).digests())),
+            None if !sees_generated_files(hbn) => None,
+            None if WrittenFiles::can_be_stored(&self.applied) => Some(Comparison::Unknown),
+            None => Some(Comparison::Unrecordable),
+        }
     }
 
     /// Returns true if NVUE has the agent's configuration, but has to write its files again.
-    fn look_at_files(&mut self) -> bool {
-        self.compare_files().is_some_and(|comparison| self.generated_files.found(comparison, steady_now()))
+    fn take_in(&mut self, files: Option<Comparison>) -> bool {
+        files.is_some_and(|comparison| self.generated_files.found(comparison, steady_now()))
     }
 
     async fn check(&mut self) -> Findings {
@@ -513,7 +527,7 @@ impl Agent {
     }
 
     fn store_status(&mut self, status: StatusFile) {
-        if self.status.as_ref() == Some(&status) {
+        if self.status.as_ref() == Some(&status) && StatusFile::exists(&self.settings.state_dir) {
             return;
         }
         match status.write(&self.settings.state_dir) {

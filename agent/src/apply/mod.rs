@@ -205,10 +205,8 @@ fn recorded(target: &Target, before: &FormerState<'_>, changed: bool) -> Result<
         duties: target.duties.clone(),
         since,
     };
-    let written = match before.marker == Some(&marker) {
-        true => Ok(()),
-        false => before.applied.write(&marker, &target.files.nvue),
-    };
+    let is_recorded = before.marker == Some(&marker) && before.applied.has_marker();
+    let written = if is_recorded { Ok(()) } else { before.applied.write(&marker, &target.files.nvue) };
     if written.is_err()
         && target.cuts_off_host()
         && let Err(error) = before.applied.forget_nvue()

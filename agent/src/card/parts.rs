@@ -7,7 +7,7 @@ use crate::{
     Settings,
     apply::{ACLTOOL, policy_obstacle},
     config::HbnSection,
-    hbn::{CommandResult, applied_revision, foreign_files, links, run},
+    hbn::{CommandResult, applied_revision, foreign_files, links, run, sees_generated_files},
     health::{self, Probe},
     parse::SS_ARGUMENTS,
     render::Environment,
@@ -37,13 +37,18 @@ pub(super) async fn probes(settings: &Settings, containers: Option<&CommandResul
     rows
 }
 
-/// Tells the card's owner of settings that the agent's first apply would overwrite.
+/// Tells the card's owner of settings that the agent's first apply would overwrite, or that the agent cannot look for those.
 pub(super) fn own_files(hbn: &HbnSection) -> Option<CardRow> {
+    const SUBJECT: &str = "configuration outside NVUE";
+    if !sees_generated_files(hbn) {
+        let detail = "`hbn.root_dir` does not lead to FRR's files, so the agent can neither copy nor repair them";
+        return Some(CardRow::not_checked(SUBJECT, detail));
+    }
     let files = foreign_files(hbn)?;
     let detail = format!(
-        "NVUE has not written {files}; `--apply` refuses to overwrite that, and the agent keeps a copy only when it first takes the card over"
+        "NVUE has not written {files}; `--apply` refuses to overwrite that, and the agent copies it before it does"
     );
-    Some(CardRow::not_checked("configuration outside NVUE", &detail))
+    Some(CardRow::not_checked(SUBJECT, &detail))
 }
 
 pub(super) fn release(environment: &Environment) -> CardRow {

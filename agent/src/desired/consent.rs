@@ -43,9 +43,9 @@ impl RunningTemplates {
         }
     }
 
-    /// Writes the record if it has changed. After a failure, the next call tries again.
+    /// Writes the record if it has changed or is gone. After a failure, the next call tries again.
     pub(super) fn store(&mut self) {
-        if self.is_stored {
+        if self.is_stored && self.file.exists() {
             return;
         }
         match write_private(&self.file, self.digest.as_deref().unwrap_or_default().as_bytes()) {

@@ -211,6 +211,11 @@ impl Desired {
                     self.adopt(intent);
                 }
             }
+            Instruction::KeepLast if !self.file.exists() => {
+                if let Some(intent) = self.intent.clone() {
+                    self.store(intent);
+                }
+            }
             Instruction::KeepLast => (),
         }
     }
@@ -251,7 +256,7 @@ impl Desired {
     /// Stores an intent for a restart, and tries again at every pass if that fails. Meanwhile the file must not hold an
     /// older one, which after a restart could reconnect an isolated host.
     fn store(&mut self, intent: Intent) {
-        self.stored &= self.intent.as_ref() == Some(&intent);
+        self.stored &= self.intent.as_ref() == Some(&intent) && self.file.exists();
         if !self.stored {
             match self.file.write(&intent) {
                 Ok(()) => self.stored = true,

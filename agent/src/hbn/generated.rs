@@ -1,6 +1,9 @@
 //! The files that NVUE writes anew at each apply. A card can also be configured in them directly.
 
-use std::path::{Path, PathBuf};
+use std::{
+    collections::BTreeMap,
+    path::{Path, PathBuf},
+};
 
 use md5::{Digest as _, Md5};
 
@@ -22,35 +25,73 @@ fn paths(hbn: &HbnSection) -> [(&'static str, PathBuf); 3] {
     FILES.map(|(name, path)| (name, under(&hbn.root_dir, Path::new(path))))
 }
 
-/// Returns the digests of the files that can be read, or `None` if the agent does not see HBN's directories at all.
-pub(crate) fn file_digests(hbn: &HbnSection) -> Option<FileDigests> {
-    let paths = paths(hbn);
-    if !paths.iter().any(|(_, path)| path.parent().is_some_and(Path::is_dir)) {
-        return None;
-    }
-    Some(paths.into_iter().filter_map(|(_, path)| Digest::of_file(&path).ok().map(|digest| (path, digest))).collect())
+/// Returns true if the agent sees one of the directories of these files.
+pub(crate) fn sees_generated_files(hbn: &HbnSection) -> bool {
+    paths(hbn).iter().any(|(_, path)| path.parent().is_some_and(Path::is_dir))
 }
 
-/// Returns what the files should be after an apply. One that is still as `before`, without NVUE's checksum, was not written.
-/// It keeps its `former` digest, so that an edit which NVUE has left alone does not become the norm.
-pub(crate) fn as_written(mut files: FileDigests, before: &FileDigests, former: FileDigests) -> FileDigests {
-    for (path, digest) in former {
-        let is_untouched = before.get(&path).is_some_and(|old| files.get(&path) == Some(old));
-        if is_untouched && !types::read_file(&path, crate::MAX_FILE_BYTES).is_ok_and(|bytes| is_from_nvue(&bytes)) {
-            files.insert(path, digest);
+/// The generated files that can be read at one moment.
+#[derive(PartialEq, Eq)]
+pub(crate) struct FileReadings(BTreeMap<PathBuf, Reading>);
+
+#[derive(PartialEq, Eq)]
+struct Reading {
+    digest: Digest,
+    /// The file has NVUE's checksum, and that is right.
+    is_from_nvue: bool,
+}
+
+impl FileReadings {
+    pub(crate) fn take(hbn: &HbnSection) -> Self {
+        let mut readings = BTreeMap::new();
+        for (_, path) in paths(hbn) {
+            if let Ok(bytes) = read(&path) {
+                readings.insert(path, Reading { digest: Digest::of_bytes(&bytes), is_from_nvue: is_from_nvue(&bytes) });
+            }
         }
+        Self(readings)
     }
-    files
+
+    pub(crate) fn digests(&self) -> FileDigests {
+        self.0.iter().map(|(path, reading)| (path.clone(), reading.digest.clone())).collect()
+    }
+
+    /// Returns what the files should be after a command that may edit them. One that it has left alone keeps its `former`
+    /// digest unless it is NVUE's, so that an earlier edit does not become the norm.
+    pub(crate) fn after_command(&self, before: &Self, former: &FileDigests) -> FileDigests {
+        let mut files = self.digests();
+        for (path, digest) in former {
+            let Some(reading) = self.0.get(path) else { continue };
+            if !reading.is_from_nvue && before.0.get(path) == Some(reading) {
+                files.insert(path.clone(), digest.clone());
+            }
+        }
+        files
+    }
+
+    /// Returns what the files should be after an apply. One that has lost NVUE's checksum meanwhile was changed by somebody
+    /// else, so it keeps its digest from `before`. That costs at most one apply if NVUE itself has left the checksum out.
+    pub(crate) fn after_apply(&self, before: &Self, former: &FileDigests) -> FileDigests {
+        let mut files = self.after_command(before, former);
+        for (path, earlier) in &before.0 {
+            if earlier.is_from_nvue && !self.0.get(path).is_some_and(|reading| reading.is_from_nvue) {
+                files.insert(path.clone(), earlier.digest.clone());
+            }
+        }
+        files
+    }
 }
 
 /// Names the files that have settings of which NVUE does not know, if there are any. One that cannot be read counts too.
 pub(crate) fn foreign_files(hbn: &HbnSection) -> Option<String> {
-    let is_nvues = |path: &Path| {
-        types::read_file(path, crate::MAX_FILE_BYTES).is_ok_and(|bytes| is_from_nvue(&bytes) || is_blank(&bytes))
-    };
+    let is_nvues = |path: &Path| read(path).is_ok_and(|bytes| is_from_nvue(&bytes) || is_blank(&bytes));
     let foreign = generated_files(hbn).into_iter().filter(|(_, path)| !is_nvues(path));
     let names = Vec::from_iter(foreign.map(|(_, path)| path.display().to_string()));
     if names.is_empty() { None } else { Some(names.join(", ")) }
+}
+
+fn read(path: &Path) -> std::io::Result<Vec<u8>> {
+    types::read_file(path, crate::MAX_FILE_BYTES)
 }
 
 /// NVUE begins a file with three lines, of which the last has the MD5 of all that follows.
@@ -69,14 +110,28 @@ fn is_blank(bytes: &[u8]) -> bool {
 mod tests {
     use super::*;
 
+    /// A text that begins with "nvue" stands for one with NVUE's checksum, and an empty one for no file.
+    fn card_with(text: &str) -> FileReadings {
+        let mut readings = BTreeMap::new();
+        if !text.is_empty() {
+            let reading = Reading { digest: Digest::of_bytes(text.as_bytes()), is_from_nvue: text.starts_with("nvue") };
+            readings.insert(PathBuf::from("frr.conf"), reading);
+        }
+        FileReadings(readings)
+    }
+
     #[test]
-    fn an_edit_that_an_apply_has_left_alone_does_not_count_as_written() {
-        let directory = tempfile::tempdir().unwrap();
-        let path = directory.path().join("frr.conf");
-        std::fs::write(&path, "edit").unwrap();
-        let with = |text: &str| FileDigests::from([(path.clone(), Digest::of_bytes(text.as_bytes()))]);
-        assert_eq!(as_written(with("edit"), &with("edit"), with("own")), with("own"));
-        assert_eq!(as_written(with("edit"), &with("own"), with("own")), with("edit"));
+    fn only_what_an_apply_has_written_becomes_the_norm() {
+        for (case, former, before, after, norm) in [
+            ("it is written", "nvue 1", "edit", "nvue 2", "nvue 2"),
+            ("an edit is left alone", "nvue 1", "edit", "edit", "nvue 1"),
+            ("it is edited meanwhile", "nvue 1", "nvue 1", "edit", "nvue 1"),
+            ("it is deleted meanwhile", "nvue 1", "nvue 1", "", "nvue 1"),
+            ("this NVUE writes no checksum", "plain 1", "plain 1", "plain 2", "plain 2"),
+        ] {
+            let recorded = card_with(after).after_apply(&card_with(before), &card_with(former).digests());
+            assert_eq!(recorded, card_with(norm).digests(), "{case}");
+        }
     }
 
     #[test]

@@ -108,6 +108,10 @@ impl IntentFile {
         Self(state_dir.join("applied/intent.pb"))
     }
 
+    pub(crate) fn exists(&self) -> bool {
+        self.0.exists()
+    }
+
     pub(crate) fn read(&self) -> io::Result<Option<Intent>> {
         let bytes = match types::read_file(&self.0, crate::MAX_FILE_BYTES) {
             Ok(bytes) => bytes,

@@ -100,6 +100,11 @@ impl AppliedDir {
         }
     }
 
+    /// Returns true if the marker and its text are both there.
+    pub(crate) fn has_marker(&self) -> bool {
+        self.file("marker.json").exists() && self.file("nvue.yaml").exists()
+    }
+
     /// The NVUE text of the marker, to restore it, if it is still there.
     pub(crate) fn nvue(&self) -> Option<String> {
         types::read_text(&self.directory.join("nvue.yaml"), crate::MAX_FILE_BYTES).ok()

@@ -6,6 +6,8 @@ use serde::{Deserialize, Serialize};
 
 use super::{marker::Marker, private_file::write_private};
 
+const FILE: &str = "status.json";
+
 /// What the agent is doing, for `dpu-agent status` and for people; written only when it changes.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StatusFile {
@@ -55,13 +57,17 @@ impl StatusFile {
     /// # Errors
     /// If there is none, or it cannot be read.
     pub fn read(state_dir: &Path) -> io::Result<Self> {
-        serde_json::from_slice(&types::read_file(&state_dir.join("status.json"), crate::MAX_FILE_BYTES)?)
+        serde_json::from_slice(&types::read_file(&state_dir.join(FILE), crate::MAX_FILE_BYTES)?)
             .map_err(io::Error::other)
+    }
+
+    pub(crate) fn exists(state_dir: &Path) -> bool {
+        state_dir.join(FILE).exists()
     }
 
     pub(crate) fn write(&self, state_dir: &Path) -> io::Result<()> {
         let json = serde_json::to_vec_pretty(self).map_err(io::Error::other)?;
-        write_private(&state_dir.join("status.json"), &json)
+        write_private(&state_dir.join(FILE), &json)
     }
 }
 

@@ -21,13 +21,26 @@ impl WrittenFiles {
         Self::read(applied).0.remove(text.as_str())
     }
 
-    /// Records the files that NVUE has just written for the text with this digest.
-    pub(crate) fn record(text: &Digest, files: FileDigests, applied: &AppliedDir) -> io::Result<()> {
-        let mut record = Self::read(applied);
+    /// Records the files that NVUE has just written for the text with this digest. `written` returns them, and is given
+    /// those of the marker's text. A failure is only logged, since the next pass finds the record missing.
+    pub(crate) fn record(text: &Digest, applied: &AppliedDir, written: impl FnOnce(&FileDigests) -> FileDigests) {
         let marker = applied.marker();
+        let mut record = Self::read(applied);
         record.0.retain(|known, _| marker.as_ref().is_some_and(|marker| marker.nvue.as_str() == known));
+        let files = written(record.0.values().next().unwrap_or(&FileDigests::new()));
         record.0.insert(text.as_str().to_owned(), files);
-        write_private(&applied.file(FILE), &serde_json::to_vec_pretty(&record).map_err(io::Error::other)?)
+        if let Err(error) = record.write(applied) {
+            tracing::warn!("what NVUE has written cannot be recorded in the state directory: {error}");
+        }
+    }
+
+    /// Returns true if the record can be written. It tries that.
+    pub(crate) fn can_be_stored(applied: &AppliedDir) -> bool {
+        Self::read(applied).write(applied).is_ok()
+    }
+
+    fn write(&self, applied: &AppliedDir) -> io::Result<()> {
+        write_private(&applied.file(FILE), &serde_json::to_vec_pretty(self).map_err(io::Error::other)?)
     }
 
     /// A record that is missing or damaged knows nothing.

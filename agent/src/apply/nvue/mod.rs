@@ -15,7 +15,7 @@ use std::cell::RefCell;
 use self::{attempt::Attempt, command::NvCommand, journal::Journal, outcome::APPLY, rest::NvRest};
 use crate::{
     config::HbnSection,
-    hbn::{as_written, file_digests, run},
+    hbn::{FileReadings, run},
     parse::Diff,
     state::{AppliedDir, Digest, FileDigests, WrittenFiles},
 };
@@ -90,7 +90,7 @@ impl<'a> Nvue<'a> {
     async fn attempt(&self, text: &str, options: ReplaceOptions) -> Result<NvueDone, NvueFault> {
         let journal = &self.journal;
         journal.open();
-        let files_before = file_digests(self.hbn).unwrap_or_default();
+        let files_before = FileReadings::take(self.hbn);
         let attempt = Attempt { options, journal, unresolved: RefCell::new(None) };
         let done = match &self.transport {
             Transport::Command(nv) => nv.replace(text, &attempt).await,
@@ -98,23 +98,14 @@ impl<'a> Nvue<'a> {
         };
         let done = done.and_then(|done| attempt.unresolved.into_inner().map_or(Ok(done), Err));
         if matches!(done, Ok(NvueDone::Applied | NvueDone::OnTrial)) {
-            self.record_files(&Digest::of(&[text.as_bytes()]), &files_before);
+            let written = |former: &FileDigests| FileReadings::take(self.hbn).after_apply(&files_before, former);
+            WrittenFiles::record(&Digest::of(&[text.as_bytes()]), self.applied, written);
         }
         journal.close(&done);
         match done {
             // No trial was asked for.
             Ok(NvueDone::OnTrial) if options.trial.is_none() => self.confirm().await.map(|()| NvueDone::Applied),
             done => done,
-        }
-    }
-
-    /// Records the files that NVUE has just written for a text. Any later, somebody else may have changed them.
-    fn record_files(&self, text: &Digest, before: &FileDigests) {
-        let Some(present) = file_digests(self.hbn) else { return };
-        let former = self.applied.marker().and_then(|marker| WrittenFiles::of(&marker.nvue, self.applied));
-        let files = as_written(present, before, former.unwrap_or_default());
-        if let Err(error) = WrittenFiles::record(text, files, self.applied) {
-            tracing::warn!("what NVUE has written cannot be recorded in the state directory: {error}");
         }
     }
 
@@ -169,17 +160,18 @@ impl<'a> Nvue<'a> {
             return;
         }
         if !self.hbn.after_apply.is_empty() {
-            let files_before = file_digests(self.hbn).unwrap_or_default();
+            let files_before = FileReadings::take(self.hbn);
             match run(&self.hbn.after_apply, &[], self.hbn.command_timeout).await {
                 Ok(output) if output.success() => (),
                 Ok(output) => tracing::warn!("the command after a change failed: {}", output.ending()),
                 Err(fault) => tracing::warn!("the command after a change failed: {fault}"),
             }
             // What the command adds to NVUE's files is wanted.
-            if file_digests(self.hbn).unwrap_or_default() != files_before
+            let files = FileReadings::take(self.hbn);
+            if files != files_before
                 && let Some(marker) = self.applied.marker()
             {
-                self.record_files(&marker.nvue, &files_before);
+                WrittenFiles::record(&marker.nvue, self.applied, |former| files.after_command(&files_before, former));
             }
         }
         self.journal.command_ran();

@@ -53,6 +53,43 @@
         alerts: []
     - then: { commands: [], alerts: [] }
 
+- scenario: an agent without a memory has the files written again, and is idle then
+  cases:
+    - by command: { rest: false }
+      by REST: { rest: true }
+    - while the agent runs: { restart: false }
+      while it does not: { restart: true }
+  rest: $rest
+  settings: { hbn: { root_dir: "{dpu}", nvue_file: /nvue.yaml, policy_dir: /etc/cumulus/acl/policy.d } }
+  steps:
+    - files: { state: null }
+      restart: $restart
+      then:
+        reported: V1
+        runs: V1
+        pending: false
+        alerts: []
+        files: { state/applied/marker.json: V1, state/applied/written-files.json: frr.conf, state/status.json: V1 }
+    - then: { commands: [], written: [] }
+    # What it has stored again is enough to start without the controller.
+    - controller: Unavailable
+      files: { nv: null }
+      restart: true
+      then: { runs: V1 }
+
+- scenario: by REST, the files come on record after an apply whose end nobody has seen
+  rest: true
+  start: nothing
+  settings:
+    hbn: { root_dir: "{dpu}", nvue_file: /nvue.yaml, policy_dir: /etc/cumulus/acl/policy.d, confirm_secs: 0, command_timeout_secs: 3 }
+  steps:
+    - controller: V1
+      faults: [{ on: poll, exit: 0, says: '{"state": "apply"}' }]
+      then: { error: not known, reported: nothing }
+    - faults: []
+      then: { reported: V1, runs: V1, alerts: [], files: { state/applied/written-files.json: frr.conf } }
+    - then: { commands: [] }
+
 - scenario: a file that is changed after the agent's last apply, and before it has ended its work, is written again
   settings: { hbn: { root_dir: "{dpu}", nvue_file: /nvue.yaml, policy_dir: /etc/cumulus/acl/policy.d } }
   steps:

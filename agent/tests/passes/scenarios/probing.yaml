@@ -93,6 +93,23 @@
     - faults: []
       then: { reported: V2, runs: V2 }
 
+- scenario: an HBN that goes away with its files causes no pause, although no command names its container
+  settings:
+    hbn: { root_dir: "{dpu}", nvue_file: /nvue.yaml, policy_dir: /etc/cumulus/acl/policy.d }
+    period: { loop_secs: 30, longest_backoff_secs: 300 }
+  steps:
+    - controller: V2
+      files: { etc/frr: null, etc/network: null }
+      faults:
+        - { on: diff, complains: no such container }
+        - { on: replace, complains: no such container }
+        - { on: show, complains: no such container }
+        - { on: revisions, complains: no such container }
+      passes: 2
+      then: { error: no such container, reported: nothing }
+    - faults: []
+      then: { reported: V2, runs: V2, files: { etc/frr/frr.conf: NVUE does not expect edits } }
+
 - scenario: a service that an apply has restarted is looked at again soon
   settings: { <<: *hbn, period: { loop_secs: 30, longest_backoff_secs: 300 } }
   files: *files
