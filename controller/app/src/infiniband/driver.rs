@@ -406,6 +406,9 @@ fn locate_ports(hosts: &mut [ExaminedHost], report: Option<&FabricStatus>) {
     let now = Timestamp::now();
     for host in hosts {
         cabling.locate(&mut host.next, now);
+        if !host.next.strangers().is_empty() && crate::power::is_off(&host.record) {
+            cabling.distrust_strangers(&mut host.next);
+        }
     }
 }
 

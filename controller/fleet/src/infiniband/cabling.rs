@@ -92,7 +92,7 @@ impl Cabling {
             self.locate_port(port, owner);
         }
         host.doubt_replaced_adapters(|port| self.shows(port));
-        let strangers = Vec::from_iter(host.ports.iter().map(|port| self.stranger_at(&port.place, host)));
+        let strangers = Vec::from_iter(host.ports.iter().map(|port| self.stranger_at(port, host)));
         for (port, stranger) in host.ports.iter_mut().zip(strangers) {
             if port.is_own() && !port.place.is_in_doubt() {
                 port.place.doubt = stranger.and_then(|stranger| self.displacement(port, stranger));
@@ -114,6 +114,20 @@ impl Cabling {
                 port.place.start_over_with(stranger);
             }
         }
+        let cabled = || host.ports.iter().filter(|port| port.is_own() && port.place.cable.is_some());
+        let seems_off = cabled().count() > 1 && !cabled().any(|port| self.shows(port));
+        if seems_off {
+            self.distrust_strangers(host);
+        }
+    }
+
+    /// Notes that the GUIDs on the cables of a host that is off are probably in other machines. That stays so when it is on again.
+    pub fn distrust_strangers(&self, host: &mut HostPorts) {
+        for port in host.ports.iter_mut().filter(|port| port.is_own() && !port.place.is_in_doubt()) {
+            if port.place.stranger.is_some_and(|stranger| self.cables.contains_key(&stranger.guid)) {
+                port.place.is_stranger_unsure = true;
+            }
+        }
     }
 
     /// Takes from a host the cables that an operator has given to another. Otherwise an adapter could move between the two
@@ -125,16 +139,19 @@ impl Cabling {
         }
     }
 
-    /// Gives the cable that a port has left to the sibling whose cable it has taken, if that one is not on the fabric. The
-    /// cable still leads to this host, so another host's adapter on it has to raise a doubt.
+    /// Notes the cable that a port has left with the sibling whose cable it has taken, if that one is not on the fabric. The
+    /// two may have exchanged their cables, so another host's adapter on it has to raise a doubt.
     fn keep_freed_cables(&self, host: &mut HostPorts) {
         let moved = |port: &Port| Some((port.place.last_cable()?, *self.cables.get(&port.guid)?));
         let moves = Vec::from_iter(host.ports.iter().filter(|port| port.is_own()).filter_map(moved));
-        for (freed, taken) in moves.into_iter().filter(|(from, to)| from != to) {
-            let is_displaced =
-                |port: &&mut Port| port.place.last_cable() == Some(taken) && !self.cables.contains_key(&port.guid);
-            if let Some(sibling) = host.ports.iter_mut().find(is_displaced) {
-                sibling.place.new_cable = Some(freed).filter(|freed| sibling.place.cable != Some(*freed));
+        for port in &mut host.ports {
+            let place = &mut port.place;
+            if self.cables.contains_key(&port.guid) {
+                continue;
+            }
+            let expected = place.freed_cable.or(place.last_cable());
+            if let Some((freed, _)) = moves.iter().find(|(from, to)| from != to && Some(*to) == expected) {
+                place.freed_cable = Some(*freed).filter(|freed| place.last_cable() != Some(*freed));
             }
         }
     }
@@ -169,6 +186,7 @@ impl Cabling {
         if is_older_than_inventory {
             return;
         }
+        place.freed_cable = None;
         if is_vouched || place.cable.is_none_or(|known| known == cable) {
             place.settle_on(cable);
         } else {
@@ -190,7 +208,7 @@ impl Cabling {
     }
 
     /// Returns the doubt of a port on whose cable another host's is. The two may have changed places, with that host still
-    /// off or on a new cable. A stranger that is on record was judged when it came, perhaps by an earlier release.
+    /// off or on a new cable. A stranger that is on record was judged when it came.
     fn displacement(&self, port: &Port, stranger: Stranger) -> Option<Doubt> {
         let is_just_witnessed = port.place.is_vouched && self.cables.contains_key(&port.guid);
         if is_just_witnessed || port.place.stranger == Some(stranger) {
@@ -209,12 +227,16 @@ impl Cabling {
         Stranger { cable: self.cables.get(&stranger.guid).copied().unwrap_or(stranger.cable), ..stranger }
     }
 
-    fn stranger_at(&self, place: &Place, host: &HostPorts) -> Option<Stranger> {
-        for cable in place.known_cables() {
+    fn stranger_at(&self, port: &Port, host: &HostPorts) -> Option<Stranger> {
+        let place = &port.place;
+        for cable in place.guarded_cables() {
             let Some(&guid) = self.occupants.get(&cable) else { continue };
-            let has_gone_to_sibling =
-                place.new_cable != Some(cable) && host.ports.iter().any(|port| port.place.new_cable == Some(cable));
-            if !host.has(guid) && !has_gone_to_sibling {
+            let has_taken = |sibling: &Port| {
+                let is_there = sibling.guid != port.guid && sibling.place.last_cable() == Some(cable);
+                let has_come_later = sibling.place.new_cable.is_some() && place.new_cable != Some(cable);
+                is_there && (has_come_later || place.freed_cable.is_some())
+            };
+            if !host.has(guid) && !host.ports.iter().any(has_taken) {
                 return Some(Stranger { guid, cable });
             }
         }

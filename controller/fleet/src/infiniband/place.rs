@@ -60,6 +60,10 @@ pub struct Place {
     /// They count as that host's until one is known to have them.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(super) left_cables: Vec<Cable>,
+    /// While the port was off the fabric, another port of its host has taken its cable and left this one. It may be unplugged
+    /// or lead to this port, so it counts as the host's, but a GUID on it is not taken for the adapter in this slot.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) freed_cable: Option<Cable>,
     /// The doubt outlasts the link, the GUID's return, and whatever becomes of the other host.
     #[serde(alias = "foreign", skip_serializing_if = "Option::is_none")]
     pub(super) doubt: Option<Doubt>,
@@ -69,7 +73,7 @@ pub struct Place {
     /// These strangers came before it. One of them that appears on another cable may still be in this host.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(super) earlier_strangers: Vec<Stranger>,
-    /// The stranger may not be the adapter in its slot, as when its cable has had two other GUIDs.
+    /// The stranger may not be the adapter in its slot, as when its cable has had two other GUIDs, or the host was off.
     #[serde(skip_serializing_if = "Not::not")]
     pub(super) is_stranger_unsure: bool,
     /// An inventory has just shown the adapter in its host, so the cable of its next reading is the right one, unless
@@ -97,11 +101,15 @@ impl Place {
                 left_cables.push(left);
             }
         }
-        Self { left_cables, ..Self::on(cable) }
+        let freed_cable = self.freed_cable.filter(|freed| Some(*freed) != cable);
+        Self { left_cables, freed_cable, ..Self::on(cable) }
     }
 
     /// Stops counting `cable` as its host's.
     pub(super) fn disown(&mut self, cable: Cable) {
+        if self.freed_cable == Some(cable) {
+            self.freed_cable = None;
+        }
         if self.new_cable == Some(cable) {
             self.new_cable = None;
         }
@@ -127,6 +135,7 @@ impl Place {
 
     /// Notes a GUID on the port's cable. After a second one, the fabric no longer tells which adapter is in the slot.
     pub(super) fn meet(&mut self, stranger: Stranger) {
+        self.is_stranger_unsure |= self.freed_cable == Some(stranger.cable);
         let Some(former) = self.stranger.replace(stranger).filter(|former| former.guid != stranger.guid) else {
             return;
         };
@@ -157,6 +166,11 @@ impl Place {
 
     pub(super) fn known_cables(&self) -> impl Iterator<Item = Cable> {
         self.new_cable.into_iter().chain(self.cable)
+    }
+
+    /// Returns the port's own cables, and the one that may lead to it.
+    pub(super) fn guarded_cables(&self) -> impl Iterator<Item = Cable> {
+        self.known_cables().chain(self.freed_cable)
     }
 
     /// Returns true if the port's adapter may be in another machine, so that the port must have no key.
@@ -195,6 +209,9 @@ impl Place {
         match self.stranger {
             Some(Stranger { guid, cable }) if self.known_cables().any(|own| own == cable) => {
                 conflicts.push(format!("has had the GUID {guid} on its cable {cable}"));
+            }
+            Some(Stranger { guid, cable }) if self.freed_cable == Some(cable) => {
+                conflicts.push(format!("may be cabled to {cable}, which has had the GUID {guid}"));
             }
             Some(Stranger { guid, .. }) => conflicts.push(format!("had the GUID {guid} on its cable")),
             None => {}

@@ -141,6 +141,12 @@ impl Port {
         format!("{} in {}", self.guid, self.slot)
     }
 
+    /// Returns the port's name, and how it is mixed up with others.
+    #[must_use]
+    pub fn describe_conflicts(&self) -> String {
+        format!("{} {}", self.name(), self.place.conflicts().join(", and "))
+    }
+
     /// Returns the PCI address of the port's adapter, without its function.
     pub(super) fn adapter(&self) -> &str {
         self.slot.split(['.', '/']).next().unwrap_or_default()

@@ -151,7 +151,7 @@ impl HostPorts {
                 self.missing.push(MissingPort {
                     guid: known.guid,
                     slot: known.slot.clone(),
-                    cable: known.place.last_cable(),
+                    cable: known.place.freed_cable.or(known.place.last_cable()),
                 });
             }
             known.is_gone = true;
@@ -181,10 +181,10 @@ impl HostPorts {
         self.ports.iter().any(|port| port.guid == guid && port.is_own())
     }
 
-    /// Returns the cables that lead to the host, including those of missing ports.
+    /// Returns the cables that lead to the host or may, including those of missing ports.
     pub(super) fn known_cables(&self) -> impl Iterator<Item = Cable> {
         let of_missing = self.missing.iter().filter_map(|port| port.cable);
-        self.ports.iter().flat_map(|port| port.place.known_cables()).chain(of_missing)
+        self.ports.iter().flat_map(|port| port.place.guarded_cables()).chain(of_missing)
     }
 
     /// Returns a host's missing ports. Each decision asks for them, so a list that has none is not parsed.

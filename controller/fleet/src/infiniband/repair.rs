@@ -36,32 +36,44 @@ impl HostPorts {
         let is_mixed_up = |port: &&Port| {
             port.place.is_in_doubt() || (port.place.stranger.is_some() && matches!(port.link, Link::Active(_)))
         };
-        let describe = |port: &Port| format!("{} {}", port.name(), port.place.conflicts().join(", and "));
-        let all = Vec::from_iter(self.ports.iter().filter(is_mixed_up).map(describe));
+        let all = Vec::from_iter(self.ports.iter().filter(is_mixed_up).map(Port::describe_conflicts));
         if all.is_empty() { None } else { Some(all.join("; ")) }
     }
 
-    /// Takes the word that some of the host's own adapters have changed slots among themselves, and says so. It changes
-    /// nothing unless `found` names all of those.
+    /// Takes the word that some of the host's own adapters have changed slots, and says so. A port that does not work takes
+    /// the slot that has become empty. Nothing changes if a working port would be left without a slot.
     pub fn exchange_slots(&mut self, found: &[(String, Guid)]) -> Vec<String> {
         let new_slot = |port: &Port| {
             let (slot, _) = found.iter().find(|(slot, guid)| *guid == port.guid && *slot != port.slot)?;
-            port.is_own().then_some(slot)
+            port.is_own().then(|| slot.clone())
         };
-        let moved = self.ports.iter().filter(|port| new_slot(port).is_some());
-        let left = BTreeSet::from_iter(moved.map(|port| &port.slot));
-        if left != self.ports.iter().filter_map(new_slot).collect() {
-            return Vec::new();
+        let mut moves = Vec::from_iter(self.ports.iter().filter_map(|port| Some((port.guid, new_slot(port)?))));
+        let left =
+            BTreeSet::from_iter(self.ports.iter().filter(|port| new_slot(port).is_some()).map(|port| &port.slot));
+        let entered = BTreeSet::from_iter(moves.iter().map(|(_, slot)| slot));
+        let mut said = Vec::from_iter(moves.iter().map(|(guid, slot)| format!("{guid} is the port in {slot}")));
+        let mut displaced = Vec::new();
+        for (taken, empty) in entered.difference(&left).zip(left.difference(&entered)) {
+            let Some(port) = self.in_slot(taken).filter(|port| !self.has_in_place(port.guid)) else {
+                return Vec::new();
+            };
+            displaced.push((port.guid, (*empty).clone()));
+            said.push(format!("{} has left {taken}, and is listed in {empty} until that has an adapter", port.guid));
         }
-        let mut said = Vec::new();
+        moves.extend(displaced);
         for port in &mut self.ports {
-            if let Some(slot) = new_slot(port) {
+            if let Some((_, slot)) = moves.iter().find(|(guid, _)| *guid == port.guid) {
                 port.slot.clone_from(slot);
-                said.push(format!("{} is the port in {slot}", port.guid));
             }
         }
         self.sort();
         said
+    }
+
+    /// Returns the port that is listed in a slot.
+    #[must_use]
+    pub fn in_slot(&self, slot: &str) -> Option<&Port> {
+        self.ports.iter().find(|port| port.slot == slot && !port.is_gone)
     }
 
     /// Returns the GUIDs that are on the host's cables, or were when a doubt began, and are not its own.
@@ -123,9 +135,9 @@ impl HostPorts {
             }
             return Ok(said);
         }
-        let present = || self.ports.iter().filter(|port| !port.is_gone);
-        let Some(old) = present().find(|port| port.slot == slot) else {
-            return Err(WrongSlot::Unknown(Vec::from_iter(present().map(|port| port.slot.as_str())).join(", ")));
+        let Some(old) = self.in_slot(slot) else {
+            let present = self.ports.iter().filter(|port| !port.is_gone);
+            return Err(WrongSlot::Unknown(Vec::from_iter(present.map(|port| port.slot.as_str())).join(", ")));
         };
         let mut cable = self.cable_of(guid);
         let mut keys = BTreeSet::new();
@@ -186,8 +198,9 @@ impl HostPorts {
         let replaced =
             if old.usable_lid().is_some() { format!(", in place of the working {}", old.guid) } else { String::new() };
         let old_place = mem::take(&mut old.place);
-        // A slot that has lost its adapter to another host may have lost its cable too.
-        let expected_cable = if old.is_given_up { None } else { old_place.last_cable() };
+        // A slot that has lost its adapter to another host has lost its cable too, if a third GUID is on that.
+        let has_lost_cable = old.is_given_up && old_place.stranger.is_some();
+        let expected_cable = if has_lost_cable { None } else { old_place.last_cable() };
         new.place = old_place.moved_to(cable.or(expected_cable));
         new.surplus = keys;
         old.is_gone = true;
@@ -227,6 +240,14 @@ impl HostPorts {
             if let Some(cable) = port.place.new_cable {
                 port.place.settle_on(cable);
                 said.push(format!("{} is on the cable {cable}", port.name()));
+            }
+        }
+        if said.is_empty() {
+            return said;
+        }
+        for port in &self.ports {
+            if let Some(cable) = port.place.freed_cable {
+                said.push(format!("give {cable} to no other host while {} is down, as it may lead there", port.name()));
             }
         }
         said

@@ -52,6 +52,18 @@ impl Fabric {
         self.round().await;
     }
 
+    /// The second port of host 1 is dead, and the first has been accepted on its cable.
+    async fn with_freed_cable(database: &Database) -> Self {
+        let (mut site, _) = Self::cabled(database).await;
+        site.unplug(guid(1, 2));
+        site.plug(guid(1, 1), 0x102);
+        site.round().await;
+        let accepted = site.accept(1, "", false).await.unwrap().accepted;
+        assert!(accepted.concat().contains("to no other host"), "{accepted:?}");
+        site.round().await;
+        site
+    }
+
     async fn first_keys(&mut self) -> [u32; 2] {
         [self.keys(1).await[0], self.keys(2).await[0]]
     }
@@ -264,15 +276,41 @@ async fn adapters_that_have_changed_slots_in_their_host_are_named_together() {
 #[tokio::test]
 async fn a_cable_that_a_port_has_left_for_its_dead_siblings_is_still_guarded() {
     let database = Database::sqlite();
-    let (mut site, _) = Fabric::cabled(&database).await;
-    site.unplug(guid(1, 2));
-    site.plug(guid(1, 1), 0x102);
-    site.round().await;
-    site.accept(1, "", false).await.unwrap();
-    site.round().await;
+    let mut site = Fabric::with_freed_cable(&database).await;
     site.plug(guid(2, 1), 0x101);
     site.round().await;
     assert_eq!(site.first_keys().await, [RED, NO_KEY]);
+    site.accept(2, "cables", false).await.unwrap();
+    site.round().await;
+    assert_eq!(site.first_keys().await, [RED, GREEN]);
+}
+
+#[tokio::test]
+async fn a_freed_cable_is_not_taken_for_the_dead_ports_own() {
+    let database = Database::sqlite();
+    let mut site = Fabric::with_freed_cable(&database).await;
+    site.plug(guid(9, 1), 0x101);
+    site.round().await;
+    assert!(site.accept(1, "", false).await.unwrap_err().message().contains("--port"));
+    assert!(site.keys(9).await.is_empty());
+
+    site.unplug(guid(9, 1));
+    site.plug(guid(1, 2), 0x101);
+    site.round().await;
+    assert!(site.alerts(1).await.concat().contains("IbCableChanged"));
+}
+
+#[tokio::test]
+async fn a_replacement_on_the_cable_that_a_port_has_taken_is_that_ports() {
+    let database = Database::sqlite();
+    let mut site = Fabric::with_freed_cable(&database).await;
+    site.unplug(guid(1, 1));
+    site.plug(guid(9, 1), 0x102);
+    site.round().await;
+    site.name_port(1, "0000:01:00.0/1=0002c90300000901", "").await.unwrap();
+    site.round().await;
+    assert_eq!(site.keys(9).await, [RED]);
+    assert!(!site.alerts(1).await.concat().contains("IbPortConflict"));
 }
 
 #[tokio::test]
@@ -282,7 +320,10 @@ async fn a_mistyped_slot_is_corrected_in_any_order() {
     site.unplug(guid(1, 1));
     site.plug(guid(9, 1), 0x101);
     site.round().await;
-    site.name_port(1, "0000:02:00.0/1=0002c90300000901", "").await.unwrap();
+    let refusal = site.name_port(1, "0000:02:00.0/1=0002c90300000901", "").await.unwrap_err();
+    assert!(refusal.message().contains("--take-from host-1"), "{refusal:?}");
+    assert_eq!(site.keys(1).await, [RED; 2]);
+    site.name_port(1, "0000:02:00.0/1=0002c90300000901", "host-1").await.unwrap();
     let ports = vec!["0000:01:00.0/1=0002c90300000901".to_owned(), "0000:02:00.0/1=0002c90300000102".to_owned()];
     let request = AcceptPartsRequest { host: "host-1".into(), ports, ..Default::default() };
     let accepted = site.operators.accept_parts(Request::new(request)).await.unwrap().into_inner().accepted;
@@ -361,10 +402,49 @@ async fn a_new_guid_on_the_cable_of_a_host_that_is_off_has_to_be_named() {
     site.unplug(guid(1, 1));
     site.plug(guid(9, 1), 0x101);
     site.round().await;
-    for moved in ["", "adapters"] {
-        assert!(site.accept(1, moved, false).await.unwrap_err().message().contains("the host is off"));
+    for power in ["off", "on"] {
+        site.put_raw_finding(&host(1), "bmc.power", power).await;
+        site.round().await;
+        for moved in ["", "adapters"] {
+            assert!(site.accept(1, moved, false).await.unwrap_err().message().contains("seemed to be off"));
+        }
     }
     assert!(site.keys(9).await.is_empty());
+}
+
+#[tokio::test]
+async fn adapters_that_are_named_while_their_hosts_are_off_need_no_second_word() {
+    let database = Database::sqlite();
+    let (mut site, _) = Fabric::cabled(&database).await;
+    for n in [1, 2] {
+        site.unplug(guid(n, 1));
+        site.unplug(guid(n, 2));
+    }
+    site.round().await;
+    site.name_port(1, "0000:01:00.0/1=0002c90300000201", "").await.unwrap();
+    site.round().await;
+    site.name_port(2, "0000:01:00.0/1=0002c90300000101", "").await.unwrap();
+    site.round().await;
+    site.plug(guid(1, 2), 0x102);
+    site.plug(guid(2, 2), 0x202);
+    site.mix_up().await;
+    site.round().await;
+    assert_eq!(site.first_keys().await, [GREEN, RED]);
+    assert_eq!(site.overview("").await.ports, []);
+}
+
+#[tokio::test]
+async fn an_adapter_can_be_named_in_the_slot_of_a_dead_one() {
+    let database = Database::sqlite();
+    let (mut site, _) = Fabric::cabled(&database).await;
+    site.unplug(guid(1, 2));
+    site.plug(guid(1, 1), 0x102);
+    site.round().await;
+    site.name_port(1, "0000:02:00.0/1=0002c90300000101", "").await.unwrap();
+    site.round().await;
+    let ports = site.overview("host-1").await.ports;
+    let listed = Vec::from_iter(ports.iter().map(|port| (port.guid.as_str(), port.state.as_str())));
+    assert_eq!(listed, [("0x0002c90300000102", "down"), ("0x0002c90300000101", "member")]);
 }
 
 #[tokio::test]

@@ -27,7 +27,7 @@ pub(in crate::ops) async fn accept_ports(
             accepted = after.confirm_adapters();
             Vec::new()
         }
-        Word::NothingMoved | Word::PartsMissing | Word::AdaptersMoved => trusted_strangers(record, &before, word)?,
+        Word::NothingMoved | Word::PartsMissing | Word::AdaptersMoved => trusted_strangers(host, &before, word)?,
         Word::Found { ports, .. } => {
             accepted = after.exchange_slots(ports);
             let mut ports = ports.clone();
@@ -63,6 +63,7 @@ async fn put_in_slot(
         OpError::FailedPrecondition(format!("{guid} cannot be in `{}` of {}: {why}", slot.escape_default(), host.name))
     };
     let Some(owner) = tx.claim_guid(&host.id, guid).await? else {
+        check_eviction(host, ports, slot, guid, word)?;
         return ports.put_in_slot(slot, guid, &host.name, None, now).map_err(wrong_slot);
     };
     if *word == Word::NothingMoved {
@@ -70,7 +71,7 @@ async fn put_in_slot(
     }
     let owner = stored_host(tx, &owner).await?;
     let before = HostPorts::FINDING.read_or_default(&tx.host_record(&owner.id).await?)?;
-    let may_take = matches!(word, Word::Found { take_from, .. } if take_from.contains(&owner.name));
+    let may_take = word.may_take_from(&owner.name);
     if before.has_in_place(guid) && !may_take {
         return Err(OpError::FailedPrecondition(format!(
             "{guid} is a working port of {0}, so check its digits. If it is really in {1}, give `--port {slot}={guid} \
@@ -80,10 +81,27 @@ async fn put_in_slot(
             slot = types::excerpt(slot).escape_default()
         )));
     }
+    if !may_take {
+        check_eviction(host, ports, slot, guid, word)?;
+    }
     let mut after = before.clone();
     let said = ports.put_in_slot(slot, guid, &host.name, Some(&mut after), now).map_err(wrong_slot)?;
     replace_ports(tx, &owner.id, &before, &after).await?;
     tx.release_guid(&owner.id, guid).await?;
     tx.claim_guid(&host.id, guid).await?;
     Ok(said.map(|said| format!("{said}, and no longer one of {}", owner.name)))
+}
+
+/// Refuses to put a working port out of its slot and its partition, unless the operator has confirmed that.
+fn check_eviction(host: &Host, ports: &HostPorts, slot: &str, guid: Guid, word: &Word) -> Result<(), OpError> {
+    let Some(listed) = ports.in_slot(slot) else { return Ok(()) };
+    if ports.has(guid) || !ports.has_in_place(listed.guid) || word.may_take_from(&host.name) {
+        return Ok(());
+    }
+    Err(OpError::FailedPrecondition(format!(
+        "{} is a working port of {name}, so check the slot and the digits. If {guid} is really in its place, add \
+         `--take-from {name}`",
+        listed.name(),
+        name = host.name
+    )))
 }

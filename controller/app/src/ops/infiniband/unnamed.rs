@@ -1,21 +1,16 @@
 //! Says which adapters an operator's word is about if it names no GUID, or why the operator has to name them. Pure.
 
 use fleet::{
-    Host, HostRecord,
+    Host,
     infiniband::{HostPorts, Link, Port},
 };
 use types::infiniband::Guid;
 
 use super::word::Word;
-use crate::{ops::error::OpError, power};
+use crate::ops::error::OpError;
 
 /// Returns the GUIDs on the host's cables, each with its slot. Fails if they cannot be taken for its adapters.
-pub(super) fn trusted_strangers(
-    record: &HostRecord,
-    ports: &HostPorts,
-    word: &Word,
-) -> Result<Vec<(String, Guid)>, OpError> {
-    let host = &record.host;
+pub(super) fn trusted_strangers(host: &Host, ports: &HostPorts, word: &Word) -> Result<Vec<(String, Guid)>, OpError> {
     let strangers = ports.strangers_by_slot();
     if let Some(mix_up) = other_meaning(host, ports, &strangers, word) {
         return Err(ask_what_moved(host, &mix_up));
@@ -28,7 +23,7 @@ pub(super) fn trusted_strangers(
     }
     for (slot, guid) in &strangers {
         let mut in_slot = ports.ports.iter().filter(|port| port.slot == *slot && has_conflict(port));
-        if let Some(why) = in_slot.find_map(|port| sign_of_other_machine(record, ports, port, word)) {
+        if let Some(why) = in_slot.find_map(|port| sign_of_other_machine(ports, port, word)) {
             return Err(ask_for_labels(host, &format!("{guid} was seen on the cable of {slot}, but {why}")));
         }
     }
@@ -40,7 +35,7 @@ pub(super) fn trusted_strangers(
 pub(super) fn check_none_is_taken(host: &Host, ports: &HostPorts) -> Result<(), OpError> {
     let Some((port, owner)) = taken_port(ports) else { return Ok(()) };
     Err(OpError::FailedPrecondition(format!(
-        "{port} counts as a port of {owner}, and gets that host's key. If its label shows it in {name}, give `--port \
+        "{port} was placed in {owner}, so it gets no key of {name}. If its label shows it in {name}, give `--port \
          {slot}={guid} --take-from {owner}`. Otherwise name each adapter of {name} with `--port SLOT=GUID`",
         port = port.name(),
         name = host.name,
@@ -69,26 +64,22 @@ fn other_meaning(host: &Host, ports: &HostPorts, strangers: &[(String, Guid)], w
 fn unknown_adapter(ports: &HostPorts, word: &Word) -> Option<String> {
     if let Some(port) = ports.ports.iter().find(|port| has_conflict(port)) {
         return Some(format!(
-            "{} {}. The fabric does not show which adapter is in that slot: no new GUID is on its cable, or GUIDs have \
-             changed cables, or an earlier answer says otherwise",
-            port.name(),
-            port.place.conflicts().join(", and ")
+            "{}. The fabric does not show which adapter is in that slot: no new GUID is on its cable, or one was there \
+             while the host seemed to be off, or GUIDs have changed cables, or an earlier answer says otherwise",
+            port.describe_conflicts()
         ));
     }
-    let (port, owner) = taken_port(ports).filter(|_| *word == Word::AdaptersMoved)?;
+    if *word != Word::AdaptersMoved {
+        return None;
+    }
+    let (port, owner) = taken_port(ports)?;
     Some(format!("{} is a port of {owner}, and no other GUID is on its cable", port.name()))
 }
 
 /// Says what suggests that the new GUID on a port's cable is in another machine.
-fn sign_of_other_machine(record: &HostRecord, ports: &HostPorts, port: &Port, word: &Word) -> Option<&'static str> {
+fn sign_of_other_machine(ports: &HostPorts, port: &Port, word: &Word) -> Option<&'static str> {
     let is_mixed_up = port.place.is_in_doubt() || port.taken_by.is_some() || matches!(port.link, Link::Active(_));
-    let is_other = |other: &&Port| other.slot != port.slot;
-    let mut other_links = ports.ports.iter().filter(is_other).map(|other| other.link);
-    let seems_off =
-        other_links.clone().any(|link| link == Link::Down) && !other_links.any(|link| matches!(link, Link::Active(_)));
     match word {
-        _ if !is_mixed_up && power::is_off(record) => Some("the host is off"),
-        _ if !is_mixed_up && seems_off => Some("the host's other ports are down, as if it were off"),
         Word::NothingMoved if port.place.has_open_mix_up() => {
             Some("that cable is part of a mix-up that is not settled")
         }

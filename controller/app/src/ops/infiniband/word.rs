@@ -41,6 +41,11 @@ impl Word {
         }
         Ok(Self::Found { ports: parse_ports(&request.ports)?, take_from: request.take_from.clone() })
     }
+
+    /// Returns true if the host of this name may lose a port that works.
+    pub(super) fn may_take_from(&self, host: &str) -> bool {
+        matches!(self, Self::Found { take_from, .. } if take_from.iter().any(|name| name == host))
+    }
 }
 
 fn parse_ports(entries: &[String]) -> Result<Vec<(String, Guid)>, OpError> {
