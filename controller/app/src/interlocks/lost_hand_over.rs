@@ -10,7 +10,8 @@
 //!
 //! 1. The host gets a finding: from `sitectl resume` if the backup has it on its tenant's network, and from
 //!    `sitectl dpu accept` or a quarantine if only its DPUs do. It stays on that network.
-//! 2. While it has the finding, the host is shown as held, and nothing but its lockdown changes a machine.
+//! 2. While it has the finding, the host is shown as held, and nothing but its lockdown changes a machine. If it restarts
+//!    by itself, it [may boot its disk](may_boot_disk).
 //! 3. `sitectl interlock return` says that the tenant has the host, and a release of the instance assumes so.
 //!    `sitectl interlock pass` has the rules go on from where the backup was.
 
@@ -31,6 +32,15 @@ pub(crate) fn is_open(record: &HostRecord) -> bool {
 /// True if the host has the finding, and the release of its instance has made the question pointless.
 pub(crate) fn is_released(record: &HostRecord) -> bool {
     matches!(Possession::of(record), Possession::Tenant { stage: Stage::LostHandOver { .. }, is_released: true, .. })
+}
+
+/// True if the host has the finding from its first hand-over. It is locked and wiped for this tenant then, so its disk has
+/// that tenant's system or none. A host that was on its way back from an update may still be unlocked.
+pub(crate) fn may_boot_disk(record: &HostRecord) -> bool {
+    let Possession::Tenant { stage, is_released: false, .. } = Possession::of(record) else { return false };
+    matches!(stage, Stage::LostHandOver { consent: None, .. })
+        && !record.host.use_admin_network
+        && !record.is_cleaning_due()
 }
 
 /// Returns the finding for a host whose record is still as the backup has it.

@@ -14,6 +14,8 @@ pub(crate) struct Recovery {
     pub(crate) accepted_hosts: BTreeSet<usize>,
     /// The hosts whose instance a backup had from before its hand-over, until they are next free and wiped.
     pub(crate) lost_hand_overs: BTreeSet<usize>,
+    /// A tenant's system has run on these hosts since the database went back.
+    pub(crate) used_hosts: BTreeSet<usize>,
     /// The hosts that were being installed when the database went back, until they are next free and wiped.
     pub(crate) lost_installations: BTreeSet<usize>,
     /// An operator has deleted these hosts, and has yet to add them again.

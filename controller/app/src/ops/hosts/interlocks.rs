@@ -290,8 +290,11 @@ impl Operations {
     }
 
     /// What a host boots: what its rules choose, unless that is held. A host that its tenant uses boots its disk
-    /// then, and also if they choose nothing.
+    /// then, and also if they choose nothing. So does one that its tenant may have got since the backup.
     pub(in crate::ops) fn permitted_boot(&self, record: &HostRecord) -> Result<Option<BootTarget>, Hold> {
+        if lost_hand_over::may_boot_disk(record) && !self.may_run_other_system(record) {
+            return Ok(Some(BootTarget::Disk));
+        }
         let choice = self.queries.boots(record).map(|choice| choice.target);
         let is_undisturbed =
             || self.queries.rules().of(record).is_undisturbed(&self.queries.snapshot(record, Timestamp::now()));

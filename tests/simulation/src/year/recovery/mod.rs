@@ -36,6 +36,7 @@ impl Topic for Recovery {
 
     async fn after_restore(&self, site: &mut Site) -> Result<()> {
         site.world.recovery.next_look = site.clock.elapsed() + runbook::DELAY;
+        site.world.recovery.used_hosts.clear();
         Ok(())
     }
 

@@ -34,6 +34,8 @@ pub(super) async fn look_after_site(site: &mut Site) -> Result<()> {
         }
     }
     repeat_calls_home(site).await?;
+    let running = Vec::from_iter((0..site.hosts.len()).filter(|at| site.running_system(*at).is_some()));
+    site.world.recovery.used_hosts.extend(running);
     let now = site.clock.elapsed();
     let is_paused = site.controller.store.paused_since().is_some();
     let lost_hand_overs = held_hand_overs(site);
@@ -48,11 +50,11 @@ pub(super) async fn look_after_site(site: &mut Site) -> Result<()> {
     }
     if !is_paused {
         for at in lost_hand_overs {
-            // The operator asks the tenant, or looks at the console. That shows nothing while the host starts.
+            // The operator asks the tenant, who cannot tell while the host starts.
             if site.hosts[at].is_starting {
                 continue;
             }
-            if site.running_system(at).is_some()
+            if site.world.recovery.used_hosts.contains(&at)
                 || site.world.tenants.on_host(at).is_some_and(|server| server.is_stopped)
             {
                 site.return_to_tenant(at).await?;
