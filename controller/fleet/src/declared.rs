@@ -17,6 +17,7 @@ pub const ALL: &[Declaration] = &[
     Declaration::of(&records::NEVER_OFFERED),
     Declaration::of(&records::TENANT_SYSTEM),
     Declaration::of(&records::BMC_ACCOUNTS_DUE),
+    Declaration::of(&records::BMC_EXPOSED),
     Declaration::of(&records::WITHDRAWN_LEASE),
     Declaration::of(&records::DPU_FORGOTTEN),
     Declaration::of(&records::DPU_AWAITS_SETUP),

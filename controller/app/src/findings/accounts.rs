@@ -58,6 +58,11 @@ impl KnownAccounts {
         !BMC_ACCOUNTS_DUE.is_set(record) && record.booted_at().is_some_and(|boot| boot.micros() > since)
     }
 
+    /// True if the last reading has not found the accounts as they should be, or if that is not known.
+    pub(crate) fn has_changes(record: &HostRecord) -> bool {
+        Self::FINDING.read_or_default(record).ok().is_none_or(|known| !known.changes().is_empty())
+    }
+
     /// True if only one reading has shown the suspect accounts, so the host's firmware may have made them.
     pub(crate) fn is_unconfirmed(&self) -> bool {
         self.unconfirmed_since.is_some()

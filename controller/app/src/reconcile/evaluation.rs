@@ -24,6 +24,7 @@ use super::{
 use crate::{
     act::{ActionError, Step},
     facts,
+    findings::KnownAccounts,
     interlocks::Refusal,
 };
 
@@ -233,6 +234,9 @@ impl Evaluation<'_> {
             || self.context.rules.replaced_since(self.record, self.rules.hash())
         {
             return Ok(Evaluated::Conflict);
+        }
+        if KnownAccounts::has_changes(self.record) {
+            tx.distrust_bmc_accounts(&self.record.host.id, Timestamp::now()).await?;
         }
         tx.forget_host(&self.record.host.id).await?;
         tx.commit().await?;

@@ -54,6 +54,14 @@ pub const TENANT_SYSTEM: TypedFinding<bool> =
 pub const BMC_ACCOUNTS_DUE: TypedFinding<bool> =
     TypedFinding::declare(Stored::plain(FindingId::BMC_ACCOUNTS_DUE), Repair::SetFlag, Times::None, End::Machine);
 
+/// A tenant of whom the database has no record may have reached the host's BMC, so its first reading is not trusted.
+pub const BMC_EXPOSED: TypedFinding<bool> = TypedFinding::declare(
+    Stored::plain(FindingId::named("bmc_accounts.exposed")),
+    Repair::SetFlag,
+    Times::None,
+    End::Machine,
+);
+
 /// A site's order was withdrawn while a service had it. The service can be at work until this time, in microseconds.
 pub const WITHDRAWN_LEASE: TypedFinding<u64> = TypedFinding::declare(
     Stored::plain(FindingId::WITHDRAWN_LEASE),

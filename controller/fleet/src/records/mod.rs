@@ -56,8 +56,8 @@ pub use extension_service::{ExtensionService, InstanceServices};
 pub use finding::{Finding, FindingId};
 pub(crate) use former_use::IS_NEW;
 pub use former_use::{
-    BMC_ACCOUNTS_DUE, CLEANING_DUE, DPU_AWAITS_SETUP, DPU_FORGOTTEN, FORMER_TENANT, LAST_TENANT, LOGINS_DELETED,
-    NEVER_OFFERED, TENANT_SYSTEM, WITHDRAWN_LEASE,
+    BMC_ACCOUNTS_DUE, BMC_EXPOSED, CLEANING_DUE, DPU_AWAITS_SETUP, DPU_FORGOTTEN, FORMER_TENANT, LAST_TENANT,
+    LOGINS_DELETED, NEVER_OFFERED, TENANT_SYSTEM, WITHDRAWN_LEASE,
 };
 pub use health::{AppliedReport, ApplyMode};
 pub use held::{HELD_SOURCE, HeldVersions};

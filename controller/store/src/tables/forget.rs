@@ -76,6 +76,8 @@ impl Tx {
         let cleaning_due = instance.is_some() || self.findings(id).await?.iter().any(due);
         if cleaning_due {
             self.note_unwiped(id).await?;
+        } else if fleet::BMC_ACCOUNTS_DUE.is_set(&Box::pin(self.host_record(id)).await?) {
+            self.note_exposed(id).await?;
         }
         self.note_forgotten(Forgotten {
             id,

@@ -1,6 +1,7 @@
 //! Remembers deleted hosts that were not wiped, by all that tells their machines from others.
 //!
-//! **Invariant.** A machine that leaves the site with a tenant's data is wiped when it comes back, under any id.
+//! **Invariant.** A machine that leaves the site with a tenant's data is wiped when it comes back, under any id. Its
+//! BMC's accounts are not trusted then, and neither are those of a wiped machine that has left before they were found clean.
 //!
 //! **Steps.**
 //!
@@ -28,6 +29,8 @@ use crate::{
 
 /// The name of a note is this text and the deleted host's id. Its value has one mark in each line.
 const NOTE: &str = "unwiped ";
+/// This stands in its place for a host that was wiped, but whose BMC may have a tenant's account.
+const EXPOSED_NOTE: &str = "exposed ";
 
 /// A host's DPUs are forgotten in the same transaction as the host, and so within this time after it.
 const SAME_DELETION: Duration = Duration::from_secs(10);
@@ -104,7 +107,7 @@ impl Marks {
     }
 }
 
-/// A deleted host that was not wiped, with the marks that have not come back.
+/// A deleted host that was not wiped or whose BMC was not found clean, with the marks that have not come back.
 struct UnwipedHost {
     note: String,
     marks: Marks,
@@ -113,7 +116,21 @@ struct UnwipedHost {
 impl Tx {
     /// Stores the marks of an unwiped host that is about to be deleted.
     pub(super) async fn note_unwiped(&mut self, id: &MachineId) -> Result<()> {
-        let note = format!("{NOTE}{id}");
+        self.note_marks(format!("{NOTE}{id}"), id).await
+    }
+
+    /// Stores the marks of a wiped host that is about to be deleted, and whose BMC may have a tenant's account.
+    pub(super) async fn note_exposed(&mut self, id: &MachineId) -> Result<()> {
+        self.note_marks(format!("{EXPOSED_NOTE}{id}"), id).await
+    }
+
+    /// Has the accounts of a host's BMC compared, after a tenant of whom the database has no record.
+    pub async fn distrust_bmc_accounts(&mut self, host: &MachineId, now: Timestamp) -> Result<()> {
+        self.put_finding(host, &fleet::BMC_EXPOSED.finding(&true, now)).await?;
+        self.put_finding(host, &fleet::BMC_ACCOUNTS_DUE.finding(&true, now)).await
+    }
+
+    async fn note_marks(&mut self, note: String, id: &MachineId) -> Result<()> {
         let mut marks = Marks::of_record(&self.host_record(id).await?);
         // Another machine may have been deleted under this id before.
         if let Some(earlier) = self.site_note(&note).await? {
@@ -158,7 +175,10 @@ impl Tx {
             if former.marks.0.is_disjoint(&shown.0) {
                 continue;
             }
-            self.put_finding(host, &fleet::CLEANING_DUE.finding(&Some(true), now)).await?;
+            if former.note.starts_with(NOTE) {
+                self.put_finding(host, &fleet::CLEANING_DUE.finding(&Some(true), now)).await?;
+            }
+            self.distrust_bmc_accounts(host, now).await?;
             former.marks.0.retain(|mark| !shown.0.contains(mark));
             // An empty note stays. Without it, the host would count as deleted by an earlier release.
             self.put_site_note(&former.note, &former.marks.to_note()).await?;
@@ -167,11 +187,14 @@ impl Tx {
     }
 
     async fn unwiped_hosts(&mut self) -> Result<Vec<UnwipedHost>> {
-        let rows = sqlx::query("SELECT name, value FROM site_notes WHERE name LIKE $1 AND value <> '' ORDER BY name")
-            .bind(format!("{NOTE}%"))
-            .fetch_all(&mut *self.inner)
-            .await
-            .map_err(failed(DOING))?;
+        let rows = sqlx::query(
+            "SELECT name, value FROM site_notes WHERE (name LIKE $1 OR name LIKE $2) AND value <> '' ORDER BY name",
+        )
+        .bind(format!("{NOTE}%"))
+        .bind(format!("{EXPOSED_NOTE}%"))
+        .fetch_all(&mut *self.inner)
+        .await
+        .map_err(failed(DOING))?;
         let read =
             |row: Row<'_>| Ok(UnwipedHost { note: row.text("name")?, marks: Marks::from_note(&row.text("value")?) });
         rows.iter().map(|row| read(Row(row))).collect()

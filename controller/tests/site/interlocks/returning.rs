@@ -8,6 +8,7 @@ use crate::support::{Database, TestSite, host, new_hosts};
 on_each_database! {
     each_mark_of_an_unwiped_machine_makes_a_wipe_due,
     a_host_that_an_earlier_release_has_deleted_is_known_by_its_name_and_dpus,
+    a_deletion_does_not_make_a_bmcs_accounts_trusted,
 }
 
 async fn delete_unwiped(site: &TestSite, n: usize) {
@@ -78,4 +79,24 @@ async fn a_host_that_an_earlier_release_has_deleted_is_known_by_its_name_and_dpu
     assert!(is_wiped_when_added(&site, NewHost { dpus: old.dpus, ..with_dpus }).await);
     assert!(is_wiped_when_added(&site, NewHost { name: old.name, ..with_name }).await);
     assert!(!is_wiped_when_added(&site, other).await);
+}
+
+async fn a_deletion_does_not_make_a_bmcs_accounts_trusted(database: &Database) {
+    let site = TestSite::with_hosts(&database.url, 3).await;
+    delete_unwiped(&site, 1).await;
+    let due = fleet::BMC_ACCOUNTS_DUE.finding(&true, Timestamp::now());
+    site.write(async |tx| tx.put_finding(&host(2), &due).await.unwrap()).await;
+    site.forget_host(2).await;
+    site.forget_host(3).await;
+
+    let mut hosts = new_hosts(6);
+    let others = hosts.split_off(3);
+    let mut found = Vec::new();
+    for (old, other) in hosts.into_iter().zip(others) {
+        let returned = NewHost { id: other.id, ..old };
+        let is_wiped = is_wiped_when_added(&site, returned.clone()).await;
+        let record = site.store.cached().await.unwrap().host(&returned.id).unwrap();
+        found.push((is_wiped, fleet::BMC_EXPOSED.is_set(&record) && fleet::BMC_ACCOUNTS_DUE.is_set(&record)));
+    }
+    assert_eq!(found, [(true, true), (false, true), (false, false)]);
 }

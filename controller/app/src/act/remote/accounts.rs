@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use bmc::{Account, BmcClient, BmcError};
-use fleet::{FindingId, HostRecord, LAST_TENANT};
+use fleet::{BMC_EXPOSED, FindingId, HostRecord, LAST_TENANT};
 use types::Timestamp;
 
 use crate::{
@@ -46,7 +46,9 @@ fn known_after(
     match before {
         Some(before) if KnownAccounts::is_second_reading_due(record) => Some(before.after_restart(reading, now)),
         Some(before) => Some(before.after(reading, now)),
-        None if LAST_TENANT.of(record).is_none() => reading.ok().map(KnownAccounts::trusting),
+        None if LAST_TENANT.of(record).is_none() && !BMC_EXPOSED.is_set(record) => {
+            reading.ok().map(KnownAccounts::trusting)
+        }
         None => {
             // A tenant has come before the first reading, so only the controller's own account is known to be older.
             let shown = reading.ok()?;

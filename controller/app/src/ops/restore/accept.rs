@@ -38,6 +38,7 @@ impl Operations {
             let host = &record.host;
             tx.set_host_network(&host.id, host.desired_network_version, true, host.quarantine.as_ref(), now).await?;
             tx.note_tenant_system(&host.id, now).await?;
+            tx.distrust_bmc_accounts(&host.id, now).await?;
         } else if record.host.use_admin_network {
             let may_have_unknown_data = self.may_have_unknown_data(&record, &dpu, &held);
             // A DPU on the admin network names no instance, even if its quarantine keeps a tenant's system off that network.
@@ -51,7 +52,7 @@ impl Operations {
             }
             if may_have_unknown_data {
                 tx.put_finding(&dpu.host, &fleet::CLEANING_DUE.finding(&Some(true), now)).await?;
-                tx.put_finding(&dpu.host, &fleet::BMC_ACCOUNTS_DUE.finding(&true, now)).await?;
+                tx.distrust_bmc_accounts(&dpu.host, now).await?;
             }
         }
         if let Some(past) = held.observed_instance_version
