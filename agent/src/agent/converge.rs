@@ -124,12 +124,7 @@ impl Agent {
         if target.cuts_off_host() && self.representors.are_down() {
             reason += "; the host's representors are down, so it is cut off";
         }
-        let is_away = match fault.cause {
-            Cause::NvueAway => true,
-            Cause::NvueFailed | Cause::Other => is_nvue_away(&self.settings.hbn).await,
-            Cause::Refused | Cause::FailedTrial | Cause::NoSessions => false,
-        };
-        if is_away {
+        if fault.cause == Cause::NvueAway {
             tracing::warn!("{reason}; the agent waits for HBN");
         } else {
             let pause = self.retry.failed(attempt(&target), steady_now());
@@ -236,6 +231,12 @@ impl Agent {
             && baseline.needs_sessions
         {
             fault.cause = Cause::NoSessions;
+        }
+        if let Err(fault) = &mut done
+            && fault.cause != Cause::NvueAway
+            && is_nvue_away(&self.settings.hbn).await
+        {
+            fault.note_absence();
         }
         if was_hbn_silent {
             self.dpu.fell_silent();

@@ -22,7 +22,7 @@ use types::{HealthAlert, HealthReport, steady_now, system_now};
 
 use crate::{
     Settings,
-    apply::{Nvue, Policy, Representors, keep_overwritten, silence_builtin_server},
+    apply::{Nvue, Policy, Representors, silence_builtin_server},
     config::ProbeFamily,
     controller::{Fetched, Instruction, Report, Retry, Site, StreamEvent},
     desired::Desired,
@@ -237,7 +237,6 @@ impl Agent {
             files = self.compare_files();
         }
         if self.take_in(files) {
-            keep_overwritten(&self.settings);
             Nvue::new(&self.settings.hbn, &self.applied).doubt_applied();
             self.dpu.drifted();
             self.converge(is_controller_reachable).await;

@@ -57,19 +57,6 @@ pub(crate) async fn keep_former(settings: &Settings, applied: &AppliedDir, has_m
     Ok(())
 }
 
-/// Copies NVUE's files before a repair overwrites them, if they have settings of somebody else's.
-pub(crate) fn keep_overwritten(settings: &Settings) {
-    if foreign_files(&settings.hbn).is_none() {
-        return;
-    }
-    let copy = FormerCopy { directory: settings.state_dir.join("overwritten") };
-    for (name, path) in generated_files(&settings.hbn) {
-        if let Err(why) = read(&path).and_then(|bytes| copy.write(name, &bytes.unwrap_or_default())) {
-            tracing::warn!("no copy of {} is kept: {why}", path.display());
-        }
-    }
-}
-
 impl FormerCopy {
     /// This copy exists only while `check --apply` has not put it back.
     pub(crate) fn before_check(state_dir: &Path) -> Self {

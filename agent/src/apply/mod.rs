@@ -41,7 +41,7 @@ pub(crate) use backup::dhcp_in_doubt;
 pub(crate) use builtin_dhcp::{copy_own_program, silence_builtin_server};
 pub(crate) use dhcp::{DhcpService, on_disk};
 pub(crate) use dhcp_fault::DhcpFault;
-pub(crate) use former::{FormerCopy, SAMPLE_LOOPBACK, keep_former, keep_overwritten};
+pub(crate) use former::{FormerCopy, SAMPLE_LOOPBACK, keep_former};
 pub(crate) use nvue::{Nvue, NvueDone, NvueFault, ReplaceOptions};
 pub(crate) use outcome::{ApplyFault, Cause, FormerState};
 pub(crate) use plan::{KnownState, Plan, plan};

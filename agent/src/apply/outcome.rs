@@ -49,6 +49,16 @@ impl ApplyFault {
         Self { reason, former_runs, cause: Cause::Other }
     }
 
+    /// Notes that NVUE answers nothing after the attempt, whatever words it has failed with. A trial still counts as failed,
+    /// because the change may be what has brought HBN down.
+    pub(crate) fn note_absence(&mut self) {
+        if matches!(self.cause, Cause::FailedTrial | Cause::NoSessions) {
+            "HBN went away while the change was on trial".clone_into(&mut self.reason);
+        } else {
+            self.cause = Cause::NvueAway;
+        }
+    }
+
     /// The same, with a fault of NVUE as its cause.
     pub(super) fn because_of(self, fault: &NvueFault) -> Self {
         let cause = match fault {

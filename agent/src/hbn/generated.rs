@@ -84,10 +84,28 @@ impl FileReadings {
 
 /// Names the files that have settings of which NVUE does not know, if there are any. One that cannot be read counts too.
 pub(crate) fn foreign_files(hbn: &HbnSection) -> Option<String> {
-    let is_nvues = |path: &Path| read(path).is_ok_and(|bytes| is_from_nvue(&bytes) || is_blank(&bytes));
+    let is_nvues = |path: &Path| read(path).is_ok_and(|bytes| !has_own_settings(&bytes));
     let foreign = generated_files(hbn).into_iter().filter(|(_, path)| !is_nvues(path));
     let names = Vec::from_iter(foreign.map(|(_, path)| path.display().to_string()));
     if names.is_empty() { None } else { Some(names.join(", ")) }
+}
+
+/// Returns the names and contents of the files that have such settings, and are not as the agent's last apply has left them.
+pub(crate) fn edited_files(hbn: &HbnSection, written: &FileDigests) -> Vec<(&'static str, Vec<u8>)> {
+    let mut edited = Vec::new();
+    for (name, path) in paths(hbn) {
+        if let Ok(bytes) = read(&path)
+            && has_own_settings(&bytes)
+            && written.get(&path) != Some(&Digest::of_bytes(&bytes))
+        {
+            edited.push((name, bytes));
+        }
+    }
+    edited
+}
+
+fn has_own_settings(bytes: &[u8]) -> bool {
+    !is_from_nvue(bytes) && !is_blank(bytes)
 }
 
 fn read(path: &Path) -> std::io::Result<Vec<u8>> {

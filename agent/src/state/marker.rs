@@ -135,6 +135,11 @@ impl AppliedDir {
         self.directory.join(name)
     }
 
+    /// Returns the directory for copies of edited files, which lies beside this one.
+    pub(crate) fn overwritten(&self) -> PathBuf {
+        self.directory.with_file_name("overwritten")
+    }
+
     /// The age of a note; none if it does not exist, or if the clock was set back.
     pub(crate) fn age(&self, note: Note) -> Option<Duration> {
         self.file(note.file()).metadata().ok()?.modified().ok()?.elapsed().ok()

@@ -219,6 +219,7 @@ impl<C: NvueConfig> Hbn<C> {
                 (0, all.to_string())
             }
             ["vtysh", "-c", "show bgp summary json"] => (0, self.sessions(now)),
+            ["nv", "show", "system"] => Output::default(),
             ["nv", "show", "interface", "-o", "json"] => (0, "{}".to_owned()),
             ["ip", "-j", "link", "show"] => (0, "[]".to_owned()),
             ["dhcp", "check", _] => Output::default(),

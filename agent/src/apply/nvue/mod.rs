@@ -3,6 +3,7 @@
 
 mod attempt;
 mod command;
+mod edits;
 mod journal;
 mod outcome;
 mod rest;
@@ -12,7 +13,7 @@ mod trial;
 
 use std::cell::RefCell;
 
-use self::{attempt::Attempt, command::NvCommand, journal::Journal, outcome::APPLY, rest::NvRest};
+use self::{attempt::Attempt, command::NvCommand, edits::keep_edits, journal::Journal, outcome::APPLY, rest::NvRest};
 use crate::{
     config::HbnSection,
     hbn::{FileReadings, run},
@@ -46,8 +47,12 @@ impl<'a> Nvue<'a> {
         Self { hbn, transport, journal: Journal::new(applied), applied }
     }
 
-    /// Makes NVUE run `text`.
+    /// Makes NVUE run `text`. Only a cut-off goes ahead if that overwrites an edit of which no copy can be kept.
     pub(crate) async fn replace(&self, text: &str, options: ReplaceOptions) -> Result<NvueDone, NvueFault> {
+        match keep_edits(self.hbn, self.applied) {
+            Err(fault) if options.at_once => tracing::error!("{fault}; the host is cut off all the same"),
+            kept => kept?,
+        }
         match self.attempt(text, options).await? {
             NvueDone::Unchanged if self.journal.is_half() => self.repair(text, options.at_once).await,
             done => Ok(done),

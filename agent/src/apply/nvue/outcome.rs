@@ -43,6 +43,8 @@ pub(crate) enum NvueFault {
     Http { step: &'static str, fault: HttpFault },
     #[error("cannot write {path} for NVUE: {source}")]
     File { path: PathBuf, source: io::Error },
+    #[error("somebody has edited {name}, and the state directory takes no copy of it: {source}")]
+    NoCopy { name: &'static str, source: io::Error },
 }
 
 /// The step that changes what runs.
@@ -53,7 +55,7 @@ impl NvueFault {
     /// request.
     pub(crate) fn outcome_unknown(&self) -> bool {
         match self {
-            Self::Refused { .. } | Self::UnknownOption { .. } | Self::File { .. } => false,
+            Self::Refused { .. } | Self::UnknownOption { .. } | Self::File { .. } | Self::NoCopy { .. } => false,
             Self::Aborted { .. } => true,
             Self::Command { fault: CommandFault::Start { .. }, .. } => false,
             Self::Http { step, fault } => *step == APPLY && !fault.never_sent(),

@@ -53,6 +53,29 @@
         alerts: []
     - then: { commands: [], alerts: [] }
 
+- scenario: each edit is copied before an apply overwrites it, also one for the controller's change
+  cases:
+    - while the agent runs: { restart: false }
+      while it does not: { restart: true }
+  settings: { hbn: { root_dir: "{dpu}", nvue_file: /nvue.yaml, policy_dir: /etc/cumulus/acl/policy.d } }
+  steps:
+    - controller: V2
+      files: { etc/frr/frr.conf: first edit }
+      restart: $restart
+      then: { runs: V2, files: { state/overwritten/frr.conf: first edit, state/overwritten/interfaces: null } }
+    - files: { etc/network/interfaces: second edit }
+      restart: $restart
+      then: { runs: V2, files: { state/overwritten/frr.conf: first edit, state/overwritten/interfaces: second edit } }
+
+- scenario: an edit of which no copy can be kept is overwritten only by a cut-off
+  settings: { hbn: { root_dir: "{dpu}", nvue_file: /nvue.yaml, policy_dir: /etc/cumulus/acl/policy.d } }
+  steps:
+    - files: { etc/frr/frr.conf: an edit, state/overwritten: no directory }
+      passes: 2
+      then: { error: takes no copy, files: { etc/frr/frr.conf: an edit } }
+    - controller: NotFound
+      then: { runs: isolated }
+
 - scenario: an agent without a memory has the files written again, and is idle then
   cases:
     - by command: { rest: false }

@@ -93,6 +93,18 @@
     - faults: []
       then: { reported: V2, runs: V2 }
 
+- scenario: an NVUE that fails at everything has refused nothing, whatever it says
+  settings: { period: { loop_secs: 30, longest_backoff_secs: 300 } }
+  steps:
+    - controller: V2
+      faults:
+        - { on: diff, complains: "Error: Failed to connect to NVUE" }
+        - { on: show, complains: "Error: Failed to connect to NVUE" }
+      passes: 2
+      then: { error: Failed to connect }
+    - faults: []
+      then: { reported: V2, runs: V2, alerts: [] }
+
 - scenario: an HBN that goes away with its files causes no pause, although no command names its container
   settings:
     hbn: { root_dir: "{dpu}", nvue_file: /nvue.yaml, policy_dir: /etc/cumulus/acl/policy.d }
