@@ -3,8 +3,8 @@
 use std::collections::{BTreeSet, HashMap};
 
 use fleet::{SiteCache, infiniband::Standing};
-use proto::fabric::FabricStatus;
-use types::infiniband::{KeyPool, PKey};
+use proto::{MachineId, fabric::FabricStatus};
+use types::infiniband::{Guid, KeyPool, PKey};
 
 use super::contested::{Member, members};
 
@@ -40,27 +40,64 @@ pub(crate) fn cuts_by_resume(site: &SiteCache, switches: &rules::Site, report: &
     cuts
 }
 
-/// Returns a sentence for each instance that the restored database has in a partition whose key one of its ports lacks.
-pub(crate) fn openings_by_resume(site: &SiteCache, switches: &rules::Site, report: &FabricStatus) -> BTreeSet<String> {
-    let mut openings = BTreeSet::new();
-    let Some(settings) = &switches.fabric else { return openings };
+/// The keys that the restored database gives to ports which lack them today.
+#[derive(Default)]
+pub(crate) struct LackingKeys {
+    /// There is a sentence for each instance that would get back into a partition.
+    pub(crate) openings: BTreeSet<String>,
+    pub(crate) doubts: Vec<LostDoubt>,
+}
+
+/// A port that lacks a key which other ports of its host still have. It may have been in doubt since the backup.
+pub(crate) struct LostDoubt {
+    pub(crate) host: MachineId,
+    pub(crate) guid: Guid,
+    pub(crate) key: PKey,
+    /// This tells the operator of it.
+    pub(crate) sentence: String,
+}
+
+pub(crate) fn lacking_keys(site: &SiteCache, switches: &rules::Site, report: &FabricStatus) -> LackingKeys {
+    let mut lacking = LackingKeys::default();
+    let Some(settings) = &switches.fabric else { return lacking };
     let keys_by_port = keys_by_port(report, settings.pool);
+    let has_key = |guid: &Guid, key: PKey| keys_by_port.get(&guid.number()).is_some_and(|keys| keys.contains(&key));
     for record in site.after("") {
         // A quarantined host joins no partition, and neither does a released one.
         let instance = record.instance.as_ref().filter(|instance| instance.deletion_requested_at.is_none());
         let Some((instance, standing)) = instance.zip(Standing::of(&record, switches)) else { continue };
-        for (guid, id) in standing.asked.iter().filter(|_| !standing.is_cut_off) {
-            let Some(partition) = site.partitions.get(&id.to_string()).pop() else { continue };
-            if !keys_by_port.get(&guid.number()).is_some_and(|keys| keys.contains(&partition.pkey)) {
-                openings.insert(types::one_line(&format!(
+        if standing.is_cut_off {
+            continue;
+        }
+        let host = &record.host;
+        for port in standing.stored.ports.iter().filter(|port| !port.place.is_in_doubt()) {
+            let asked = standing.asked.get(&port.guid).and_then(|id| site.partitions.get(&id.to_string()).pop());
+            let Some(partition) = asked.filter(|partition| !has_key(&port.guid, partition.pkey)) else { continue };
+            if standing.asked.keys().any(|sibling| has_key(sibling, partition.pkey)) {
+                let sentence = format!(
+                    "the InfiniBand port {} of {1} has lost its key since the backup, so it stays in doubt. Look at its \
+                     label, and tell the site with `sitectl host accept-parts {1}`",
+                    port.name(),
+                    host.name
+                );
+                lacking.doubts.push(LostDoubt {
+                    host: host.id.clone(),
+                    guid: port.guid,
+                    key: partition.pkey,
+                    sentence,
+                });
+            } else {
+                lacking.openings.insert(types::one_line(&format!(
                     "`resume --force` OPENS for instance {} of {}: the InfiniBand partition `{}`, unless you run \
-                     `sitectl instance update --ib none` for it",
+                     `sitectl instance update --ib none` for it. Do that also if the adapters of {} may have been mixed up \
+                     since the backup",
                     instance.id_and_name(),
                     instance.tenant,
-                    partition.metadata.name
+                    partition.metadata.name,
+                    host.name
                 )));
             }
         }
     }
-    openings
+    lacking
 }

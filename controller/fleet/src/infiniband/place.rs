@@ -3,7 +3,7 @@
 use std::{fmt, ops::Not};
 
 use serde::{Deserialize, Serialize};
-use types::infiniband::Guid;
+use types::infiniband::{Guid, PKey};
 
 /// A tenant can show ever new GUIDs on its cable, so no more are remembered.
 const MAX_EARLIER_STRANGERS: usize = 8;
@@ -37,6 +37,8 @@ pub(super) enum Doubt {
     Displaced { by: Guid, host: String },
     /// The host's BMC shows another adapter in place of the one with this serial number.
     Serial { replaced: String },
+    /// After a restore, the port lacked this key while other ports of its host had it. The backup may lack a doubt.
+    Restored { lacked: PKey },
 }
 
 /// A GUID that a host does not have, with the cable on which it was last seen.
@@ -204,6 +206,9 @@ impl Place {
             Doubt::Displaced { host, .. } => format!("may be in {host}, whose adapter has taken its place"),
             Doubt::Serial { replaced } => {
                 format!("may be in another machine, as the BMC no longer shows the adapter {replaced}")
+            }
+            Doubt::Restored { lacked } => {
+                format!("may be in another machine, as it had lost the key {lacked} before the site was restored")
             }
         }));
         match self.stranger {

@@ -157,6 +157,17 @@ impl Port {
         !self.is_gone && self.taken_by.is_none()
     }
 
+    /// Returns true if nothing suggests that the port's adapter has left its host.
+    pub(super) fn is_in_place(&self) -> bool {
+        self.is_own() && !self.place.is_in_doubt() && self.place.stranger.is_none()
+    }
+
+    /// Returns true if the port is active, and nothing suggests that its adapter has left its host.
+    #[must_use]
+    pub fn works(&self) -> bool {
+        self.is_in_place() && matches!(self.link, Link::Active(_))
+    }
+
     /// Returns true if the host or the fabric has seen a link on the port.
     pub(super) fn was_linked(&self) -> bool {
         !self.is_down_for_host || self.place.cable.is_some() || matches!(self.link, Link::Active(_) | Link::Down)

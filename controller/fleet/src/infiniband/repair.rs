@@ -11,7 +11,7 @@ use types::{
 };
 
 use super::{
-    place::{Cable, Stranger},
+    place::{Cable, Doubt, Stranger},
     port::{Link, Port},
     ports::{AdapterSerials, HostPorts},
 };
@@ -21,7 +21,7 @@ use super::{
 #[non_exhaustive]
 pub enum WrongSlot {
     /// The host has only these slots.
-    #[error("it has no such slot, only {0}")]
+    #[error("it has no such slot, only {0}; the next inventory finds a slot that was empty")]
     Unknown(String),
     /// The host has the GUID in this other slot.
     #[error("it has that GUID in {0}; if adapters have changed slots, name them all in one command")]
@@ -54,7 +54,7 @@ impl HostPorts {
         let mut said = Vec::from_iter(moves.iter().map(|(guid, slot)| format!("{guid} is the port in {slot}")));
         let mut displaced = Vec::new();
         for (taken, empty) in entered.difference(&left).zip(left.difference(&entered)) {
-            let Some(port) = self.in_slot(taken).filter(|port| !self.has_in_place(port.guid)) else {
+            let Some(port) = self.in_slot(taken).filter(|port| !port.works()) else {
                 return Vec::new();
             };
             displaced.push((port.guid, (*empty).clone()));
@@ -125,6 +125,10 @@ impl HostPorts {
         former_host: Option<&mut Self>,
         now: Timestamp,
     ) -> Result<Option<String>, WrongSlot> {
+        let Some(old) = self.in_slot(slot).cloned() else {
+            let present = self.ports.iter().filter(|port| !port.is_gone);
+            return Err(WrongSlot::Unknown(Vec::from_iter(present.map(|port| port.slot.as_str())).join(", ")));
+        };
         if let Some(own) = self.ports.iter_mut().find(|port| port.guid == guid && port.is_own()) {
             if own.slot != slot {
                 return Err(WrongSlot::Other(own.slot.clone()));
@@ -135,25 +139,28 @@ impl HostPorts {
             }
             return Ok(said);
         }
-        let Some(old) = self.in_slot(slot) else {
-            let present = self.ports.iter().filter(|port| !port.is_gone);
-            return Err(WrongSlot::Unknown(Vec::from_iter(present.map(|port| port.slot.as_str())).join(", ")));
-        };
         let mut cable = self.cable_of(guid);
         let mut keys = BTreeSet::new();
         if let Some(former_host) = former_host {
             cable = former_host.cable_of(guid).or(cable);
             keys = former_host.give_up(guid, name, now);
-            former_host.exchange_cable(guid, cable, old);
+            former_host.exchange_cable(guid, cable, &old);
         }
         Ok(self.replace(slot, guid, cable, keys, now))
     }
 
-    /// Returns true if the host has this GUID, and nothing suggests that its adapter has left.
+    /// Returns true if the host has this GUID, and nothing suggests that its adapter has left. A link that is down does not.
     #[must_use]
     pub fn has_in_place(&self, guid: Guid) -> bool {
-        let is_in_place = |port: &Port| port.usable_lid().is_some() && port.place.stranger.is_none();
-        self.ports.iter().any(|port| port.guid == guid && port.is_own() && is_in_place(port))
+        self.ports.iter().any(|port| port.guid == guid && port.is_in_place())
+    }
+
+    /// Takes a port out of its partition until a witness of its host ends the doubt, because a restore may have lost one.
+    pub fn doubt_after_restore(&mut self, guid: Guid, lacked: PKey, now: Timestamp) {
+        if let Some(port) = self.ports.iter_mut().find(|port| port.guid == guid && port.is_own()) {
+            port.place.doubt.get_or_insert(Doubt::Restored { lacked });
+            port.want(None, now);
+        }
     }
 
     /// Returns the cable on which this host has last seen a GUID.

@@ -105,6 +105,12 @@ impl Installation {
         Self { attempt, source: InstallSource::Image, requested: true, stage }
     }
 
+    /// Returns true if it counts as failed only because a restore has lost its result.
+    #[must_use]
+    pub fn is_lost_in_restore(&self) -> bool {
+        matches!(&self.stage, InstallStage::Failed { detail, .. } if detail == Self::LOST_IN_RESTORE)
+    }
+
     /// Reads a stored one.
     #[must_use]
     pub fn read(finding: &Finding) -> Option<Self> {

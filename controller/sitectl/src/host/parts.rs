@@ -17,7 +17,7 @@ pub(crate) struct AcceptPartsArgs {
     /// An InfiniBand port that you have found in the host, with its slot as in `ib status`; it corrects a wrong answer
     #[arg(long = "port", value_name = "SLOT=GUID", conflicts_with = "moved")]
     ports: Vec<String>,
-    /// Confirms that `--port` takes a working port from the host of this name
+    /// Confirms that `--port` takes a port from the host of this name
     #[arg(long, value_name = "HOST", requires = "ports")]
     take_from: Vec<String>,
 }

@@ -5,12 +5,13 @@ use proto::{
     common::InstanceId,
     fabric::CableReading,
     forge::{TenantState, forge_server::Forge as _, machine_discovery_info::DiscoveryData},
-    site::{AcceptPartsRequest, AcceptedParts, site_server::Site as _},
+    site::{AcceptPartsRequest, AcceptedParts, ResumeSiteRequest, site_server::Site as _},
 };
 use serde_json::json;
 use tonic::{Code, Request, Status};
+use types::Timestamp;
 
-use super::{Fabric, absent, guid, reported};
+use super::{Fabric, absent, active, guid, reported};
 use crate::support::{Database, host};
 
 pub(super) const RED: u32 = 0x1a;
@@ -139,6 +140,31 @@ async fn swapping_the_cables_of_mixed_up_adapters_gives_no_key_back() {
     site.round().await;
     assert_eq!(site.first_keys().await, [GREEN, RED]);
     assert_eq!(site.overview("").await.ports, []);
+}
+
+#[tokio::test]
+async fn a_restore_from_before_a_mix_up_gives_no_key_back() {
+    let database = Database::sqlite();
+    let (mut site, _) = Fabric::cabled(&database).await;
+    site.odd = [(guid(1, 1), active(&[0x7fff])), (guid(1, 2), active(&[0x801a, 0x7fff]))].into();
+    let now = Timestamp::now().micros().to_string();
+    site.write(async |tx| tx.put_site_note("restored_at", &now).await.unwrap()).await;
+    site.store.load_pause().await.unwrap();
+    site.round().await;
+
+    let request = ResumeSiteRequest { force: true, ..Default::default() };
+    let resumed = site.operators.resume_site(Request::new(request)).await.unwrap().into_inner();
+    assert!(resumed.next_steps.concat().contains("0x0002c90300000101 in 0000:01:00.0/1 of host-1"), "{resumed:?}");
+    site.acknowledge_all(1).await;
+    site.odd.clear();
+    site.round().await;
+    assert_eq!(site.keys(1).await, [NO_KEY, RED]);
+    site.accept(1, "cables", false).await.unwrap();
+    for n in [2, 3] {
+        site.acknowledge_all(n).await;
+    }
+    site.round().await;
+    assert_eq!(site.keys(1).await, [RED; 2]);
 }
 
 #[tokio::test]
@@ -421,7 +447,9 @@ async fn adapters_that_are_named_while_their_hosts_are_off_need_no_second_word()
         site.unplug(guid(n, 2));
     }
     site.round().await;
-    site.name_port(1, "0000:01:00.0/1=0002c90300000201", "").await.unwrap();
+    let refusal = site.name_port(1, "0000:01:00.0/1=0002c90300000201", "").await.unwrap_err();
+    assert!(refusal.message().contains("--take-from host-2"), "being off is no sign of having left: {refusal:?}");
+    site.name_port(1, "0000:01:00.0/1=0002c90300000201", "host-2").await.unwrap();
     site.round().await;
     site.name_port(2, "0000:01:00.0/1=0002c90300000101", "").await.unwrap();
     site.round().await;

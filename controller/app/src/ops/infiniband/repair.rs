@@ -74,8 +74,8 @@ async fn put_in_slot(
     let may_take = word.may_take_from(&owner.name);
     if before.has_in_place(guid) && !may_take {
         return Err(OpError::FailedPrecondition(format!(
-            "{guid} is a working port of {0}, so check its digits. If it is really in {1}, give `--port {slot}={guid} \
-             --take-from {0}`",
+            "{guid} is a port of {0}, and nothing shows that it has left, so check its digits. If it is really in {1}, give \
+             `--port {slot}={guid} --take-from {0}`",
             owner.name,
             host.name,
             slot = types::excerpt(slot).escape_default()
@@ -95,7 +95,7 @@ async fn put_in_slot(
 /// Refuses to put a working port out of its slot and its partition, unless the operator has confirmed that.
 fn check_eviction(host: &Host, ports: &HostPorts, slot: &str, guid: Guid, word: &Word) -> Result<(), OpError> {
     let Some(listed) = ports.in_slot(slot) else { return Ok(()) };
-    if ports.has(guid) || !ports.has_in_place(listed.guid) || word.may_take_from(&host.name) {
+    if ports.has(guid) || !listed.works() || word.may_take_from(&host.name) {
         return Ok(());
     }
     Err(OpError::FailedPrecondition(format!(

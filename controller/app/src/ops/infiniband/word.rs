@@ -17,7 +17,7 @@ pub(in crate::ops) enum Word {
     PartsMissing,
     CablesMoved,
     AdaptersMoved,
-    /// The operator has found these GUIDs in these slots. The hosts in `take_from` may lose a port that works.
+    /// The operator has found these GUIDs in these slots. The hosts in `take_from` may lose a port that seems to be in place.
     Found {
         ports: Vec<(String, Guid)>,
         take_from: Vec<String>,
@@ -42,7 +42,7 @@ impl Word {
         Ok(Self::Found { ports: parse_ports(&request.ports)?, take_from: request.take_from.clone() })
     }
 
-    /// Returns true if the host of this name may lose a port that works.
+    /// Returns true if the host of this name may lose a port that seems to be in place.
     pub(super) fn may_take_from(&self, host: &str) -> bool {
         matches!(self, Self::Found { take_from, .. } if take_from.iter().any(|name| name == host))
     }

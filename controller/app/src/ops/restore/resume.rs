@@ -2,13 +2,14 @@
 
 use std::time::Duration;
 
-use fleet::{DatabaseTrust, Dpu, Outcome, OutcomeKind, Transition};
+use fleet::{DatabaseTrust, Dpu, Outcome, OutcomeKind, Transition, infiniband::HostPorts};
 use proto::{MachineId, site};
 use types::Timestamp;
 
 use super::{fencing::unfence, holdings::differs_only_by_rollouts, survey::start_of_cleaning};
 use crate::{
     act::MAX_LEASE_SECONDS,
+    infiniband::LostDoubt,
     interlocks::lost_hand_over,
     inventory::give_missing_addresses,
     ops::{
@@ -57,6 +58,7 @@ impl Operations {
         if resumed {
             self.doubt(caller, &survey.silent_hosts, since).await?;
             self.hold_lost_hand_overs(caller, &survey.lost_hand_overs).await?;
+            self.doubt_ports(caller, &survey.lost_doubts).await?;
             self.begin_cleanings_again(caller, &survey.cleanings).await?;
             self.await_lost_leases(caller, &survey.served_hosts, since).await?;
             for some in survey.unconfirmed_ids.chunks(DOUBTS_PER_COMMIT) {
@@ -110,6 +112,20 @@ impl Operations {
                 if !lost_hand_over::is_open(&record) {
                     tx.put_finding(host, &lost_hand_over::finding(&record, Timestamp::now())).await?;
                 }
+            }
+            tx.commit().await?;
+        }
+        Ok(())
+    }
+
+    async fn doubt_ports(&self, caller: &Caller, doubts: &[LostDoubt]) -> Result<(), OpError> {
+        for some in doubts.chunks(DOUBTS_PER_COMMIT) {
+            let mut tx = self.begin_step(caller).await?;
+            for doubt in some {
+                let now = Timestamp::now();
+                let mut ports = HostPorts::FINDING.read_or_default(&tx.host_record(&doubt.host).await?)?;
+                ports.doubt_after_restore(doubt.guid, doubt.key, now);
+                tx.put_finding(&doubt.host, &ports.finding(now)).await?;
             }
             tx.commit().await?;
         }

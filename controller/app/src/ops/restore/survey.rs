@@ -11,7 +11,7 @@ use types::Timestamp;
 use super::holdings::differs_only_by_rollouts;
 use crate::{
     facts::awaits_call_home,
-    infiniband::{cuts_by_resume, openings_by_resume},
+    infiniband::{LostDoubt, cuts_by_resume, lacking_keys},
     interlocks::{has_instance_ended, has_reported_since, lost_hand_over, lost_instance, runs_other_instance},
     ops::context::Operations,
     power,
@@ -58,6 +58,8 @@ pub(super) struct Survey {
     pub(super) cleanings: Vec<MachineId>,
     /// A service may have taken an order for these free hosts since the backup, which would harm a tenant.
     pub(super) served_hosts: Vec<MachineId>,
+    /// These InfiniBand ports may have been in doubt since the backup.
+    pub(super) lost_doubts: Vec<LostDoubt>,
     /// The resume itself would put a port back into a partition. No DPU stands in the way of that.
     pub(super) opens_infiniband: bool,
     pub(super) openings: Vec<String>,
@@ -99,7 +101,10 @@ impl Operations {
         }
         if let Some(report) = self.fabric.last_complete_report() {
             survey.cuts.extend(cuts_by_resume(site, self.queries.switches(), &report));
-            survey.openings.extend(openings_by_resume(site, self.queries.switches(), &report));
+            let lacking = lacking_keys(site, self.queries.switches(), &report);
+            survey.next_steps.extend(lacking.doubts.iter().map(|doubt| doubt.sentence.clone()));
+            survey.lost_doubts = lacking.doubts;
+            survey.openings.extend(lacking.openings);
             survey.opens_infiniband = !survey.openings.is_empty();
         } else if self.queries.switches().fabric.is_some() {
             survey
@@ -178,6 +183,13 @@ impl Operations {
                 "instance {} of {} has ended since the backup: run `sitectl instance delete {}` before you accept a DPU of \
                  {}{unless}",
                 ended.id_and_name(), ended.tenant, ended.id, host.name
+            ));
+        }
+        if record.installation().is_some_and(|installation| installation.is_lost_in_restore()) {
+            survey.next_steps.push(format!(
+                "the installation on {} may have finished after the backup, but reads as failed. If the new system runs, \
+                 ask its tenant to call home again, as recovery.md in the manual shows",
+                host.name
             ));
         }
         if awaits_call_home(record) {
