@@ -232,8 +232,9 @@ fn progress(answer: &ResumeSiteResponse) -> String {
     let mut paragraphs = vec![summary, rows.trim_end().to_owned()];
     if answer.rollout_dpus > 0 {
         paragraphs.push(format!(
-            "Confirmed DPUs that differ only by rollouts: {}. The resume gives them the restored fleet configuration, \
-             and erases nobody. That OPENS again whatever those rollouts had closed, until you repeat them.",
+            "Confirmed DPUs that differ only by rollouts or installations: {}. The resume gives them the restored fleet \
+             configuration, and erases nobody. If a rollout since the backup has closed something, that OPENS again until \
+             you repeat it.",
             answer.rollout_dpus
         ));
     }

@@ -177,8 +177,10 @@ impl Hold {
                  database is right about it"
             ),
             Cause::Doubt(Doubt::Restored) => format!(
-                "its primary DPU has not reported since the restore, so it may have a tenant. {pass} says that the \
-                 database is right about it"
+                "its primary DPU has not reported since the restore, so it may have a tenant. If the host is off, \
+                 `sitectl host power {host} on{force}` lets the DPU tell. If the DPU cannot, {pass} says that the database \
+                 is right about it",
+                force = if record.instance.is_some() { " --force" } else { "" }
             ),
             Cause::LostHandOver if Possession::of(record).is_in_use() => format!(
                 "the backup is from before its hand-over after an update or a reinstallation, which may have finished \

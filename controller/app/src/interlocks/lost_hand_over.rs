@@ -34,13 +34,13 @@ pub(crate) fn is_released(record: &HostRecord) -> bool {
     matches!(Possession::of(record), Possession::Tenant { stage: Stage::LostHandOver { .. }, is_released: true, .. })
 }
 
-/// True if the host has the finding from its first hand-over. It is locked and wiped for this tenant then, so its disk has
-/// that tenant's system or none. A host that was on its way back from an update may still be unlocked.
-pub(crate) fn may_boot_disk(record: &HostRecord) -> bool {
+/// True if the host's DPUs serve its instance, and a restore has lost whether its first hand-over has finished. The host is
+/// locked and wiped for this tenant then, so its disk has that tenant's system or none. One that was on its way back from
+/// an update may still be unlocked.
+pub(crate) fn may_boot_disk(record: &HostRecord, is_paused: bool) -> bool {
     let Possession::Tenant { stage, is_released: false, .. } = Possession::of(record) else { return false };
-    matches!(stage, Stage::LostHandOver { consent: None, .. })
-        && !record.host.use_admin_network
-        && !record.is_cleaning_due()
+    let is_in_doubt = is_paused || is_open(record) || record.fenced_dpu().is_some();
+    is_in_doubt && stage.consent().is_none() && serves_own_instance(record) && !record.is_cleaning_due()
 }
 
 /// Returns the finding for a host whose record is still as the backup has it.

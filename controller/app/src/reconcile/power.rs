@@ -170,6 +170,10 @@ async fn finish(evaluation: &Evaluation<'_>, request: &Request, reason: String) 
     tx.commit().await?;
     let state = &record.life.state;
     if !rules.is_for(Purpose::Free, state) && !rules.is_for(Purpose::InUse, state) {
+        // No rule of a paused site would replace the reason for which the host was off.
+        if context.store.paused_since().is_some() {
+            evaluation.stay_at("", &reason, None).await?;
+        }
         return Ok(Taken::Changed);
     }
     let again = rules.fall_back(snapshot, &waiting(Vec::new()), &[Fallback { dpu: None, to: state.clone() }]);

@@ -44,6 +44,19 @@ impl Tx {
         Ok(())
     }
 
+    /// Stores that an instance's system is up. That is also the result of its installation, if a restore has lost that.
+    pub async fn note_call_home(&mut self, mut instance: Instance, author: &str, now: Timestamp) -> Result<()> {
+        instance.phone_home_at = Some(now);
+        self.store_instance(&instance, instance.config_version, instance.desired_instance_version).await?;
+        let installation = Box::pin(self.host_record(&instance.host)).await?.installation();
+        if let Some(lost) = installation.filter(Installation::is_lost_in_restore) {
+            self.put_finding(&instance.host, &Installation { stage: InstallStage::Done, ..lost }.finding(now)).await?;
+            let cause = "the system has called home, so its installation counts as finished";
+            self.note_instance(&instance, cause, author, now).await?;
+        }
+        Ok(())
+    }
+
     /// When the images of a host's instances were installed, as far as their histories go back.
     pub async fn installed_at(&mut self, host: &proto::MachineId) -> Result<Vec<Timestamp>> {
         let rows = sqlx::query("SELECT at FROM instance_history WHERE host_id = $1 AND cause = $2")

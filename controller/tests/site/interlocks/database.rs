@@ -246,6 +246,33 @@ async fn a_restore_repeats_no_reinstallation_and_no_hand_over_unasked() {
 }
 
 #[tokio::test]
+async fn a_host_that_its_tenant_may_have_got_boots_its_disk_during_the_pause_and_after_it() {
+    let site = ManagedSite::start(1, "Ready").await;
+    let instance = site.create_instance(1, &site.create_vpc().await).await;
+    let site = restored(site).await;
+    let boots_disk = async || site.app.operations().boots_disk_instead(&site.record(1).await);
+    assert!(!boots_disk().await, "its DPU still has it on the admin network");
+    site.report(forge::DpuNetworkStatus { instance_id: Some(instance), ..serving(1, 2) }).await.unwrap();
+    assert!(boots_disk().await);
+    accept(&site).await.unwrap();
+    resume(&site, true).await;
+    assert!(boots_disk().await);
+}
+
+#[tokio::test]
+async fn a_call_home_ends_an_installation_whose_result_a_restore_has_lost() {
+    let site = ManagedSite::start(1, "Ready").await;
+    let id = super::rent(&site, 1).await.remove(0);
+    let lost = fleet::Installation::lost_in_restore(Timestamp::now().micros());
+    site.write(async |tx| tx.put_finding(&host(1), &lost.finding(Timestamp::now())).await.unwrap()).await;
+    let site = restored(site).await;
+    assert!(resume(&site, true).await.next_steps.concat().contains("the installation on host-1 may have finished"));
+    let dpu = app::ops::Caller::new(app::ops::Role::Machine(dpu(1, 0)), None);
+    site.app.operations().phone_home(&dpu, id.value.parse().unwrap()).await.unwrap();
+    assert_eq!(site.record(1).await.installation().unwrap().stage, fleet::InstallStage::Done);
+}
+
+#[tokio::test]
 async fn a_restore_into_an_update_locks_the_host_and_restarts_no_tenant() {
     const LOCKS: &str = "Assigned/HostPlatformConfiguration/LockHost";
     let site = ManagedSite::start(1, "Ready").await;
@@ -300,9 +327,15 @@ async fn an_instance_that_has_ended_since_the_backup_is_named_and_does_not_come_
     }
     assert!(accept(&site).await.unwrap_err().message().contains("`sitectl instance delete "));
 
+    resume(&site, true).await;
+    let shown = site.instance(&ended).await;
+    assert!(shown.status.unwrap().tenant.unwrap().state_details.contains("can only be deleted"));
+    let mut config = shown.config.unwrap();
+    config.tenant.as_mut().unwrap().hostname = Some("other".to_owned());
+    assert!(site.update(&ended, config).await.unwrap_err().message().contains("can only be deleted"));
+
     site.release(&ended).await.unwrap();
     accept(&site).await.unwrap();
-    resume(&site, true).await;
     super::reach(&site, 1, CLEANING, settings).await;
 }
 

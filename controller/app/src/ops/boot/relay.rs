@@ -178,9 +178,8 @@ impl Operations {
             return Ok(());
         };
         let mut tx = self.begin_even_if_paused(caller).await?;
-        if let Some(mut instance) = tx.instance(seen.id).await? {
-            instance.phone_home_at = Some(Timestamp::now());
-            tx.store_instance(&instance, instance.config_version, instance.desired_instance_version).await?;
+        if let Some(instance) = tx.instance(seen.id).await? {
+            tx.note_call_home(instance, &caller.to_string(), Timestamp::now()).await?;
         }
         tx.commit().await
     }

@@ -289,10 +289,16 @@ impl Operations {
             && self.queries.boots(record).is_none_or(|choice| choice.target != BootTarget::Disk)
     }
 
+    /// Returns true if the host boots nothing, because an interlock holds what its rules choose.
+    #[must_use]
+    pub fn is_boot_held(&self, record: &HostRecord) -> bool {
+        self.permitted_boot(record).is_err()
+    }
+
     /// What a host boots: what its rules choose, unless that is held. A host that its tenant uses boots its disk
     /// then, and also if they choose nothing. So does one that its tenant may have got since the backup.
     pub(in crate::ops) fn permitted_boot(&self, record: &HostRecord) -> Result<Option<BootTarget>, Hold> {
-        if lost_hand_over::may_boot_disk(record) && !self.may_run_other_system(record) {
+        if lost_hand_over::may_boot_disk(record, self.store.paused_since().is_some()) && !has_instance_ended(record) {
             return Ok(Some(BootTarget::Disk));
         }
         let choice = self.queries.boots(record).map(|choice| choice.target);

@@ -1,6 +1,6 @@
 //! An installation in words for its tenant. Pure.
 
-use fleet::{HostRecord, InstallStage};
+use fleet::{HostRecord, InstallStage, Installation};
 use types::installer::{FailureCause, Step};
 
 use super::os::NO_RELAY;
@@ -34,6 +34,12 @@ fn progress(step: Step, done_bytes: u64, total_bytes: Option<u64>) -> String {
 
 /// Why an installation has failed.
 pub(in crate::ops) fn failure(cause: FailureCause, detail: &str) -> String {
+    if detail == Installation::LOST_IN_RESTORE {
+        return format!(
+            "the installation may have finished, but {detail}. If the new system runs, keep it by calling home from it \
+             again, as metadata.md in the manual shows"
+        );
+    }
     let what = match cause {
         FailureCause::Download => "the image cannot be downloaded from its URL",
         FailureCause::Checksum => "the image does not have the given checksum",

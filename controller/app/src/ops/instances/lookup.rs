@@ -198,9 +198,8 @@ impl Operations {
                 return Err(OpError::PermissionDenied(format!("{caller} carries no instance {id}")));
             }
         }
-        let mut instance = found.ok_or_else(|| OpError::NotFound(format!("there is no instance {id}")))?;
-        instance.phone_home_at = Some(now);
-        tx.store_instance(&instance, instance.config_version, instance.desired_instance_version).await?;
+        let instance = found.ok_or_else(|| OpError::NotFound(format!("there is no instance {id}")))?;
+        tx.note_call_home(instance, &caller.to_string(), now).await?;
         tx.commit().await?;
         Ok(now)
     }

@@ -13,10 +13,12 @@ use super::{
     actual_status::{actual_status, terminated_status},
     install_view::installation_details,
     interface_view::interface_statuses,
+    power::check_not_ended,
 };
 use crate::{
     findings::INSTANCE_REFUSAL,
     ops::{
+        error::OpError,
         held_release::is_release_held,
         infiniband::{interface_status, link_trouble},
     },
@@ -50,6 +52,11 @@ pub(super) fn tenant_view(
         matches!(state, forge::TenantState::Ready | forge::TenantState::Configuring | forge::TenantState::Repairing);
     if is_in_use && let Some(trouble) = infiniband.as_ref().and_then(|status| link_trouble(status, record)) {
         add_detail(&mut details, &trouble);
+    }
+    if instance.deletion_requested_at.is_none()
+        && let Err(OpError::FailedPrecondition(why)) = check_not_ended(record, "it")
+    {
+        add_detail(&mut details, &why);
     }
     let rules = queries.rules().of(record);
     let now = Timestamp::now();

@@ -31,6 +31,7 @@ use super::{
     lookup::known_instance,
     os::{follow_update, keep_unsent_os, normalize_os},
     pending_update::{check_replacement, renew_host_network},
+    power::check_not_ended,
     reserved_labels::{ImageLabel, metadata_after_update},
     services::{change_services, wanted_services},
     tenant_view::tenant_view,
@@ -118,6 +119,10 @@ impl Operations {
             return Err(OpError::FailedPrecondition(why).because(Reason::StaleVersion).about("if_version_match"));
         }
         normalized?;
+        // Its labels can still change, because a protection has to end before the deletion.
+        if before.config != config && !is_repair {
+            check_not_ended(&tx.host_record(&before.host).await?, "the instance")?;
+        }
         if metadata.name != before.metadata.name {
             self.check_no_server_has(&tenant, &metadata.name)?;
         }
