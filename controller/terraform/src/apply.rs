@@ -43,7 +43,7 @@ impl Apply<'_> {
             (Some(prior), None) => {
                 let id = prior.text("id");
                 if !successor.is_null() {
-                    self.resource.note_successor(id, successor.into());
+                    self.resource.admit_successor(self.api, id, successor.into()).await?;
                 }
                 match self.resource.delete(self.api, id, fault.as_deref()).await {
                     Err(refusal) if refusal.has_reason("in_use") => {

@@ -70,13 +70,16 @@ pub(crate) trait Resource: Send + Sync {
     /// Learns that the plan deletes a resource without a successor.
     fn note_deletion(&self, _prior: &Object) {}
 
-    /// Returns what [`Self::note_successor`] needs of a successor's configuration, or null.
+    /// Returns what [`Self::admit_successor`] needs of a successor's configuration, or null.
     fn describe_successor(&self, _config: &Object) -> Json {
         Json::Null
     }
 
-    /// Learns during the apply which successor follows the resource that is about to be deleted.
-    fn note_successor(&self, _id: &str, _successor: Object) {}
+    /// Learns during the apply which successor follows the resource that is about to be deleted. An error keeps that
+    /// resource.
+    async fn admit_successor(&self, _api: &Api, _id: &str, _successor: Object) -> Result<()> {
+        Ok(())
+    }
 
     fn readiness(&self, _shown: &Object) -> Readiness {
         Readiness::Ready

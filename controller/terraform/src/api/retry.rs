@@ -23,7 +23,7 @@ impl Wait {
         Self { deadline: Instant::now() + timeout, next_pause: FIRST_PAUSE, interrupted }
     }
 
-    pub(super) fn lengthen_next_pause(&mut self, at_least: Duration) {
+    pub(crate) fn lengthen_next_pause(&mut self, at_least: Duration) {
         self.next_pause = self.next_pause.max(at_least);
     }
 

@@ -10,6 +10,7 @@ mod server;
 mod server_check;
 mod server_plan;
 mod ssh_key;
+mod successors;
 mod vpc;
 
 use crate::resource::Resource;

@@ -13,6 +13,7 @@ use super::{
     releases::Releases,
     server_check::PlannedServers,
     server_plan::{self, DIGEST_PREFIX, SCHEMA},
+    successors::Successors,
 };
 use crate::{
     api::{Api, is_shortage, unless_gone},
@@ -36,6 +37,7 @@ const QUIET_TIME: Duration = Duration::from_secs(2);
 #[derive(Default)]
 pub(super) struct Server {
     planned: PlannedServers,
+    successors: Successors,
     releases: Mutex<Releases>,
 }
 
@@ -66,10 +68,9 @@ impl Server {
             }
             let began = Instant::now();
             let answer = api.post_when_possible(PATH, "servers", compose).await;
-            if !answer.as_ref().is_err_and(is_shortage) {
-                return answer;
-            }
-            tokio::time::sleep(QUIET_TIME).await;
+            let Some(shortage) = answer.as_ref().err().filter(|refusal| is_shortage(refusal)) else { return answer };
+            wait.lengthen_next_pause(QUIET_TIME);
+            wait.pause(shortage.to_string()).await?;
             if !self.releases().has_any_within(began.elapsed()) {
                 return answer;
             }
@@ -114,11 +115,18 @@ impl Resource for Server {
     }
 
     fn describe_successor(&self, config: &Object) -> Json {
-        config.body(&["name", "placement_group", "same"]).into()
+        let mut successor = config.body(&["name", "placement_group", "same"]);
+        successor.insert("check".to_owned(), self.planned.accepted_check(config.text("name")));
+        successor.into()
     }
 
-    fn note_successor(&self, id: &str, successor: Object) {
+    async fn admit_successor(&self, api: &Api, id: &str, successor: Object) -> Result<()> {
+        // A successor whose name is not known yet has no check.
+        if successor.get("check").is_object() {
+            self.successors.admit(api, successor.get("check")).await?;
+        }
         self.releases().note_successor(id, successor);
+        Ok(())
     }
 
     fn review_keeping(&self, run: &Run, prior: &Object) -> Result<()> {
@@ -156,6 +164,7 @@ impl Resource for Server {
     async fn create(&self, api: &Api, planned: &Object) -> Result<Object> {
         let created = self.create_after_releases(api, planned).await;
         self.planned.note_created(planned.text("name"));
+        self.successors.note_created(planned.text("name"));
         let created = created?;
         let server = items(created.get("servers")).first().ok_or(Error::Incomplete("the server"))?;
         Ok(to_attributes(server.clone().into()))

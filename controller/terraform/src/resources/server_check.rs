@@ -20,7 +20,7 @@ use crate::{
 const NAMED: [(&str, &str); 3] =
     [("image", "rackgate_image"), ("security_group", "rackgate_security_group"), ("partition", "rackgate_partition")];
 /// These decide which hosts a server can get.
-const PLACED_BY: [&str; 4] = ["type", "placement_group", "placement_group_size", "same"];
+pub(super) const PLACED_BY: [&str; 4] = ["type", "placement_group", "placement_group_size", "same"];
 /// OpenTofu plans deletions beside creations, in no order. Those that can be planned now have come after this time.
 const PLANNING_TIME: Duration = Duration::from_secs(1);
 
@@ -43,6 +43,8 @@ struct NewServer {
     predecessor: Option<String>,
     /// It is a successor that gets another placement group or `same`.
     moves: bool,
+    /// The site has accepted this check of it.
+    accepted_check: Json,
 }
 
 impl PlannedServers {
@@ -58,6 +60,11 @@ impl PlannedServers {
         self.planned().by_name.remove(name);
     }
 
+    /// Returns the check that the site has accepted for a new server, or null.
+    pub(super) fn accepted_check(&self, name: &str) -> Json {
+        self.planned().by_name.get(name).map(|server| server.accepted_check.clone()).unwrap_or_default()
+    }
+
     /// Checks a step, and counts it for the later ones. `request` would create the server of `config`.
     pub(super) async fn check(
         &self,
@@ -68,6 +75,7 @@ impl PlannedServers {
         request: Map<String, Json>,
     ) -> Result<Option<String>> {
         if matches!(step, Step::Replacement { .. }) {
+            check_is_placed(config)?;
             note_needs(run, config)?;
         }
         let moves = match step {
@@ -81,8 +89,12 @@ impl PlannedServers {
         leave_out_new_names(run, config, &mut check);
         let mut answer = ask(api, run, config, check.clone()).await;
         let is_new = !matches!(step, Step::Update { .. });
-        while is_new && answer.as_ref().is_err_and(is_shortage) && self.add_later_releases(&mut check).await {
+        while is_new && answer.as_ref().is_err_and(is_shortage) && self.has_later_releases(&check).await {
+            self.planned().name_releases(&mut check);
             answer = ask(api, run, config, check.clone()).await;
+        }
+        if let Some(server) = self.planned().by_name.get_mut(config.text("name")) {
+            server.accepted_check = check.clone();
         }
         if moves && answer.is_ok() {
             self.check_move(api, config, check).await?;
@@ -106,16 +118,10 @@ impl PlannedServers {
         }
     }
 
-    /// Waits for the plan's other deletions. Returns true if it has added any to a check.
-    async fn add_later_releases(&self, check: &mut Json) -> bool {
+    /// Waits for the plan's other deletions. Returns true if a check lacks any of them.
+    async fn has_later_releases(&self, check: &Json) -> bool {
         tokio::time::sleep(PLANNING_TIME).await;
-        let planned = self.planned();
-        let has_more = planned.released.len() > items(&check["released"]).len();
-        if has_more {
-            check["released"] = json!(planned.released);
-            check["broken"] = json!(planned.broken);
-        }
-        has_more
+        self.planned().released.len() > items(&check["released"]).len()
     }
 
     /// Refuses a successor with a new placement that needs a host to which another successor returns.
@@ -124,7 +130,7 @@ impl PlannedServers {
             self.count_for_move(config, &mut check);
             match api.check("servers", check.clone()).await {
                 Err(refusal) if refusal.has_reason("no_capacity") => {
-                    if !self.add_later_releases(&mut check).await {
+                    if !self.has_later_releases(&check).await {
                         return Err(Error::Contradiction(format!(
                             "its new placement needs hosts to which other successors of this plan return: free some there \
                              first ({refusal})"
@@ -179,9 +185,16 @@ impl PlannedServers {
             "others_in_vpc": planned.by_name.values().filter(|other| other.shares_vpc_with(config)).count(),
             "skips_hosts": config.has_unknown(&PLACED_BY),
         });
-        let server = NewServer { placement, vpc, predecessor: replaced, moves };
+        let server = NewServer { placement, vpc, predecessor: replaced, moves, accepted_check: Json::Null };
         planned.by_name.insert(config.text("name").to_owned(), server);
         check
+    }
+}
+
+impl Planned {
+    fn name_releases(&self, check: &mut Json) {
+        check["released"] = json!(self.released);
+        check["broken"] = json!(self.broken);
     }
 }
 
@@ -220,6 +233,17 @@ async fn ask(api: &Api, run: &Run, config: &Object, check: Json) -> Result<Optio
         }
     }
     api.check("servers", check).await
+}
+
+/// Refuses a successor of which the site cannot tell whether it has a host for it.
+fn check_is_placed(config: &Object) -> Result<()> {
+    match PLACED_BY.into_iter().find(|attribute| config.is_unknown(attribute)) {
+        Some(attribute) => Err(Error::invalid(
+            attribute,
+            "is not known yet, so the site may have no host for the successor: apply what it refers to first, with `-target`",
+        )),
+        None => Ok(()),
+    }
 }
 
 fn note_needs(run: &Run, config: &Object) -> Result<()> {
