@@ -10,12 +10,12 @@ use super::{
 };
 use crate::{
     apply::{
-        ApplyFault, Cause, FormerState, KnownState, Plan, apply, dhcp_in_doubt, drop_stale_startup, keep_former,
+        ApplyFault, Cause, FormerState, KnownState, Nvue, Plan, apply, dhcp_in_doubt, drop_stale_startup, keep_former,
         on_disk, plan, restore,
     },
     desired::Target,
     hbn::{applied_revision, is_nvue_away},
-    state::{Digest, FailedTrials},
+    state::{Digest, FailedTrials, Note},
 };
 
 /// Longest time from an apply to the marker's time.
@@ -105,7 +105,9 @@ impl Agent {
         };
         let mut reason = self.desired.redacted(&fault.reason);
         match fault.cause {
-            Cause::FailedTrial => FailedTrials::note(target.change(), reason.clone(), &self.applied),
+            Cause::FailedTrial => {
+                FailedTrials::note(target.change(), target.nvue.clone(), reason.clone(), &self.applied)
+            }
             // Its next trial compares with the sessions of the configuration that is back.
             Cause::NoSessions => await_sessions(&self.settings).await,
             _ => (),
@@ -125,7 +127,8 @@ impl Agent {
             reason += "; the host's representors are down, so it is cut off";
         }
         if fault.cause == Cause::NvueAway {
-            tracing::warn!("{reason}; the agent waits for HBN");
+            reason += "; the agent waits for HBN";
+            tracing::warn!("{reason}");
         } else {
             let pause = self.retry.failed(attempt(&target), steady_now());
             tracing::error!("{reason}; next try in {} s", pause.as_secs_f32());
@@ -197,6 +200,20 @@ impl Agent {
         }
     }
 
+    /// Returns what has to work again after a change. Sessions that the same change has cut before must not be left out.
+    async fn baseline_for(&self, target: &Target, is_controller_reachable: bool) -> Baseline {
+        let was_interrupted = self.applied.notes(Note::Applying);
+        if Nvue::new(&self.settings.hbn, &self.applied).end_earlier_trial().await {
+            await_sessions(&self.settings).await;
+        }
+        let risks_sessions = self.dpu.marker().is_some_and(|marker| {
+            // A quarantine is not on trial, and has the rest of the configuration as it is wanted.
+            let may_be_in_quarantine = marker.duties.quarantine && FailedTrials::has_text(&target.nvue, &self.applied);
+            may_be_in_quarantine || (!self.dpu.is_verified() && (was_interrupted || marker.underlay != target.underlay))
+        });
+        Baseline::take(&self.settings, is_controller_reachable, risks_sessions).await
+    }
+
     async fn apply_once(&mut self, target: &Target, is_controller_reachable: bool) -> Result<(), ApplyFault> {
         if self.keeps_former
             && let Err(why) = Box::pin(keep_former(&self.settings, &self.applied, self.dpu.marker().is_some())).await
@@ -209,18 +226,18 @@ impl Agent {
         }
         let (plan, began) = (self.plan_for(target), system_now());
         tracing::debug!(?plan, nvue = target.nvue.short(), "applying");
+        let baseline = if plan.replaces_nvue() && !target.cuts_off_host() {
+            self.baseline_for(target, is_controller_reachable).await
+        } else {
+            Baseline::default()
+        };
         let before = FormerState {
             marker: self.dpu.marker(),
             verified: self.dpu.is_verified(),
             lists_revisions: self.drift.known().is_some(),
             applied: &self.applied,
         };
-        let risks_sessions = !before.verified && before.marker.is_some_and(|marker| marker.underlay != target.underlay);
         let (site, settings) = (&mut self.site, &self.settings);
-        let baseline = match plan.replaces_nvue() && !target.cuts_off_host() {
-            true => Baseline::take(settings, is_controller_reachable, risks_sessions).await,
-            false => Baseline::default(),
-        };
         let is_small = before.differs_only_in_public_addresses(target);
         let steady = if is_small { settings.hbn.steady.min(STEADY_FOR_PUBLIC_ADDRESSES) } else { settings.hbn.steady };
         let mut was_hbn_silent = false;

@@ -15,6 +15,8 @@ use crate::{
     state::{AppliedDir, Note, remove, write_private, write_public},
 };
 
+/// This directory of the state directory has what the card had before the agent.
+pub(super) const FORMER: &str = "former";
 /// This file has what `nv config show` printed. It is written last, so a copy that has it is complete.
 const APPLIED: &str = "applied.yaml";
 const STARTUP: &str = "startup.yaml";
@@ -36,7 +38,7 @@ pub(crate) struct FormerCopy {
 /// tell whether a check's copy is still the card's. If NVUE only does not show the configuration to be copied, that is
 /// logged: its files have the same, and the DPU has to follow its site.
 pub(crate) async fn keep_former(settings: &Settings, applied: &AppliedDir, has_marker: bool) -> Result<(), String> {
-    let former = FormerCopy { directory: settings.state_dir.join("former") };
+    let former = FormerCopy { directory: settings.state_dir.join(FORMER) };
     let is_first = !has_marker && !applied.notes(Note::Applying) && !former.exists();
     let of_check = FormerCopy::before_check(&settings.state_dir);
     let as_text = |error: io::Error| format!("cannot move {}: {error}", of_check.directory.display());

@@ -103,7 +103,8 @@ pub(crate) async fn apply(
     let runs_since = steady_now();
     // Without a trial of NVUE's, only another text that is recorded can be brought back.
     let can_undo = || trial.is_some() && before.nvue().is_some();
-    if replaced == NvueDone::OnTrial || replaced == NvueDone::Applied && can_undo() {
+    // A text that runs already may be one whose agent was killed before it could prove it.
+    if replaced == NvueDone::OnTrial || can_undo() {
         // The rest of the time is for the confirmation itself.
         let time = settings.hbn.confirm.mul_f32(0.8);
         if let Err(why) = prove(time).await {

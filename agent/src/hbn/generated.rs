@@ -9,7 +9,7 @@ use md5::{Digest as _, Md5};
 
 use crate::{
     config::{HbnSection, under},
-    state::{Digest, FileDigests},
+    state::{Digest, FileDigests, WrittenFiles},
 };
 
 /// Each has its name in a copy, and its path in HBN.
@@ -90,13 +90,13 @@ pub(crate) fn foreign_files(hbn: &HbnSection) -> Option<String> {
     if names.is_empty() { None } else { Some(names.join(", ")) }
 }
 
-/// Returns the names and contents of the files that have such settings, and are not as the agent's last apply has left them.
-pub(crate) fn edited_files(hbn: &HbnSection, written: &FileDigests) -> Vec<(&'static str, Vec<u8>)> {
+/// Returns the names and contents of the files that have such settings, and are not as the agent's own applies have left them.
+pub(crate) fn edited_files(hbn: &HbnSection, written: &WrittenFiles) -> Vec<(&'static str, Vec<u8>)> {
     let mut edited = Vec::new();
     for (name, path) in paths(hbn) {
         if let Ok(bytes) = read(&path)
             && has_own_settings(&bytes)
-            && written.get(&path) != Some(&Digest::of_bytes(&bytes))
+            && !written.has(&path, &Digest::of_bytes(&bytes))
         {
             edited.push((name, bytes));
         }

@@ -135,9 +135,9 @@ impl AppliedDir {
         self.directory.join(name)
     }
 
-    /// Returns the directory for copies of edited files, which lies beside this one.
-    pub(crate) fn overwritten(&self) -> PathBuf {
-        self.directory.with_file_name("overwritten")
+    /// Returns another directory of the state directory.
+    pub(crate) fn beside(&self, name: &str) -> PathBuf {
+        self.directory.with_file_name(name)
     }
 
     /// The age of a note; none if it does not exist, or if the clock was set back.

@@ -1,7 +1,11 @@
 //! What the files that NVUE generates held right after the agent's own applies. NVUE's checksum in them cannot tell: an
 //! older file, or one of another card, has a valid one too.
 
-use std::{collections::BTreeMap, io, path::PathBuf};
+use std::{
+    collections::BTreeMap,
+    io,
+    path::{Path, PathBuf},
+};
 
 use super::{AppliedDir, Digest, write_private};
 
@@ -19,6 +23,11 @@ impl WrittenFiles {
     /// Returns the files for the text with this digest, unless they are not known.
     pub(crate) fn of(text: &Digest, applied: &AppliedDir) -> Option<FileDigests> {
         Self::read(applied).0.remove(text.as_str())
+    }
+
+    /// Returns true if a file has this digest for one of the texts.
+    pub(crate) fn has(&self, path: &Path, digest: &Digest) -> bool {
+        self.0.values().any(|files| files.get(path) == Some(digest))
     }
 
     /// Records the files that NVUE has just written for the text with this digest. `written` returns them, and is given
@@ -44,7 +53,7 @@ impl WrittenFiles {
     }
 
     /// A record that is missing or damaged knows nothing.
-    fn read(applied: &AppliedDir) -> Self {
+    pub(crate) fn read(applied: &AppliedDir) -> Self {
         let bytes = types::read_file(&applied.file(FILE), crate::MAX_FILE_BYTES).unwrap_or_default();
         serde_json::from_slice(&bytes).unwrap_or_default()
     }

@@ -141,9 +141,10 @@ impl SimDpu {
         .map_err(anyhow::Error::msg)?;
         let directory = std::path::absolute(&self.directory)?;
         settings.period.pass = self.interval;
-        settings.hbn.nvue_file = directory.join("nvue.yaml");
+        settings.hbn.root_dir.clone_from(&directory);
+        settings.hbn.nvue_file = "nvue.yaml".into();
         settings.dhcp.config_file = directory.join(DHCP_FILE);
-        settings.hbn.policy_dir.clone_from(&directory);
+        settings.hbn.policy_dir = "/".into();
         settings.state_dir = directory;
         Ok(settings)
     }

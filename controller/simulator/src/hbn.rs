@@ -117,7 +117,7 @@ pub struct Hbn<C> {
 }
 
 impl<C: NvueConfig> Hbn<C> {
-    /// HBN as it comes from the factory. Its DHCP server reads `dhcp_file`.
+    /// HBN as it comes from the factory. Its DHCP server reads `dhcp_file`, and `nv` finds a relative path beside that.
     #[must_use]
     pub fn new(dhcp_file: PathBuf, lists_revisions: bool) -> Self {
         Self { dhcp_file, lists_revisions, ..Self::default() }
@@ -201,7 +201,9 @@ impl<C: NvueConfig> Hbn<C> {
                 Output::default()
             }
             ["supervisorctl", "restart", "nl2doca"] | ["cl-acltool", "-i"] => Output::default(),
-            ["nv", "config", "replace", file] => (0, self.replace(fs::read_to_string(file)?)?),
+            ["nv", "config", "replace", file] => {
+                (0, self.replace(fs::read_to_string(self.dhcp_file.with_file_name(file))?)?)
+            }
             ["nv", "config", "detach"] => {
                 self.pending.take().and_then(|pending| self.states.remove(&pending.id));
                 Output::default()

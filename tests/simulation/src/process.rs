@@ -83,9 +83,10 @@ impl Process {
              longest_backoff_secs = 120
              [hbn]
              version = '3.2.0'
-             nvue_file = '{dir}/nvue.yaml'
+             root_dir = '{dir}'
+             nvue_file = 'nvue.yaml'
              confirm_secs = {confirm}
-             policy_dir = '{dir}'
+             policy_dir = '/'
              representor_ip = []
              steady_secs = 1
              [dhcp]

@@ -24,11 +24,19 @@ pub(crate) struct ReplaceOptions {
 pub(super) struct Attempt<'a> {
     pub(super) options: ReplaceOptions,
     pub(super) journal: &'a Journal<'a>,
+    /// This copies the edits that an apply would overwrite.
+    pub(super) keep_edits: &'a dyn Fn() -> Result<(), NvueFault>,
     /// Why the outcome of an earlier change is not known: then the outcome of this one proves nothing.
     pub(super) unresolved: RefCell<Option<NvueFault>>,
 }
 
 impl Attempt<'_> {
+    /// NVUE is about to be told to apply. The steps before have taken seconds, in which somebody may have edited a file.
+    pub(super) fn begin_apply(&self, is_trial: bool) -> Result<(), NvueFault> {
+        (self.keep_edits)()?;
+        self.journal.begin_apply(is_trial)
+    }
+
     /// The time of the trial to ask NVUE for, if any.
     pub(super) fn trial(&self) -> Option<Duration> {
         let time = self.options.trial?;

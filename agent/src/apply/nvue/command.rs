@@ -123,7 +123,7 @@ impl<'a> NvCommand<'a> {
         if let Some(time) = differs.then(|| attempt.trial()).flatten() {
             match revision {
                 Some(revision) if attempt.options.lists_revisions || self.revisions().await.is_some() => {
-                    attempt.journal.begin_apply(true)?;
+                    attempt.begin_apply(true)?;
                     match self.start_trial(revision, time).await {
                         Err(NvueFault::UnknownOption { reason, .. }) => no_trial(&reason),
                         done => return done.map(Offer::Done),
@@ -133,7 +133,7 @@ impl<'a> NvCommand<'a> {
                 _ => no_trial("`nv config revision` does not list its revisions"),
             }
         }
-        attempt.journal.begin_apply(false)?;
+        attempt.begin_apply(false)?;
         let output = self.config(APPLY, &["-y"]).await?;
         match checked(&output, revision)? {
             ApplyAnswer::NoDiff => Ok(Offer::Done(NvueDone::Unchanged)),

@@ -49,13 +49,38 @@ impl<'a> Nvue<'a> {
 
     /// Makes NVUE run `text`. Only a cut-off goes ahead if that overwrites an edit of which no copy can be kept.
     pub(crate) async fn replace(&self, text: &str, options: ReplaceOptions) -> Result<NvueDone, NvueFault> {
-        match keep_edits(self.hbn, self.applied) {
-            Err(fault) if options.at_once => tracing::error!("{fault}; the host is cut off all the same"),
-            kept => kept?,
-        }
+        self.keep_edits(options)?;
         match self.attempt(text, options).await? {
             NvueDone::Unchanged if self.journal.is_half() => self.repair(text, options.at_once).await,
             done => Ok(done),
+        }
+    }
+
+    fn keep_edits(&self, options: ReplaceOptions) -> Result<(), NvueFault> {
+        if options.at_once {
+            self.try_to_keep_edits();
+            return Ok(());
+        }
+        keep_edits(self.hbn, self.applied)
+    }
+
+    /// A cut-off and the end of a trial cannot wait for a copy.
+    fn try_to_keep_edits(&self) {
+        if let Err(fault) = keep_edits(self.hbn, self.applied) {
+            tracing::error!("{fault}; it is overwritten all the same");
+        }
+    }
+
+    /// Rolls back a trial that an earlier attempt has left behind. Returns true if there was one, and it is over.
+    pub(crate) async fn end_earlier_trial(&self) -> bool {
+        if !self.journal.has_trial() {
+            return false;
+        }
+        self.try_to_keep_edits();
+        // After a failure, the next attempt tries again, and names the cause.
+        match &self.transport {
+            Transport::Command(nv) => nv.resolve_earlier(&self.journal).await.is_ok(),
+            Transport::Rest(nv) => nv.resolve_earlier(&self.journal).await.is_ok(),
         }
     }
 
@@ -96,7 +121,8 @@ impl<'a> Nvue<'a> {
         let journal = &self.journal;
         journal.open();
         let files_before = FileReadings::take(self.hbn);
-        let attempt = Attempt { options, journal, unresolved: RefCell::new(None) };
+        let attempt =
+            Attempt { options, journal, keep_edits: &|| self.keep_edits(options), unresolved: RefCell::new(None) };
         let done = match &self.transport {
             Transport::Command(nv) => nv.replace(text, &attempt).await,
             Transport::Rest(nv) => nv.replace(text, &attempt).await,
@@ -136,6 +162,7 @@ impl<'a> Nvue<'a> {
 
     /// Rolls back a text that is on trial. It counts as rolled back only once NVUE reports that.
     pub(crate) async fn roll_back(&self) -> Result<(), NvueFault> {
+        self.try_to_keep_edits();
         match &self.transport {
             Transport::Command(nv) => nv.roll_back().await,
             Transport::Rest(nv) => nv.roll_back().await,

@@ -96,7 +96,7 @@ impl<'a> NvRest<'a> {
                 "auto-prompt": { "ays": "ays_yes" },
                 "state-controls": { "confirm": time.as_secs().max(1) },
             });
-            attempt.journal.begin_apply(true)?;
+            attempt.begin_apply(true)?;
             match self.ask(APPLY, Method::PATCH, &path_of(revision), Some(&order)).await {
                 Err(NvueFault::UnknownOption { reason, .. }) => {
                     no_trial(&reason);
@@ -108,7 +108,7 @@ impl<'a> NvRest<'a> {
                 }
             }
         }
-        attempt.journal.begin_apply(false)?;
+        attempt.begin_apply(false)?;
         self.ask(APPLY, Method::PATCH, &path_of(revision), Some(&apply_order())).await?;
         self.applied(revision, false).await
     }
@@ -255,7 +255,7 @@ impl<'a> NvRest<'a> {
 
     /// A revision may still be in progress after the agent restarted or stopped waiting for it. Until it has ended,
     /// nothing can be compared. A revision on trial is rolled back.
-    async fn resolve_earlier(&self, journal: &Journal<'_>) -> Result<(), NvueFault> {
+    pub(super) async fn resolve_earlier(&self, journal: &Journal<'_>) -> Result<(), NvueFault> {
         let revisions = match self.ask(APPLY, Method::GET, "/nvue_v1/revision", None).await {
             Err(NvueFault::Refused { .. }) => return journal.ended_unlisted(self.confirm),
             revisions => revisions?,

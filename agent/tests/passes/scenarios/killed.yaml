@@ -12,6 +12,20 @@
     - controller: V2
       then: { reported: V2, runs: V2, trial: false }
 
+- scenario: a change that cuts the DPU off does not pass for having cut it off before its agent was killed
+  cases:
+    - NVUE has trials: { answers: {} }
+      it has none: { answers: { lists_revisions: false } }
+  answers: $answers
+  steps:
+    - controller: V2
+      dpu: { bgp: { cut_while: [interface, lo, ip, address, 192.0.2.12/32] } }
+      faults: [{ on: vtysh, given: 192.0.2.12, hangs_secs: 60 }]
+      killed: true
+      then: { nvue: V2 }
+    - faults: []
+      then: { error: cut the DPU off, runs: V1, trial: false }
+
 - scenario: NVUE and DHCP go back together after the agent was killed
   cases:
     - refused by NVUE: { fault: { on: apply, says: "Invalid config [rev_id: 8]", given: 192.0.2.12 } }

@@ -67,6 +67,16 @@
       restart: $restart
       then: { runs: V2, files: { state/overwritten/frr.conf: first edit, state/overwritten/interfaces: second edit } }
 
+- scenario: an edit during a trial is copied before the rollback
+  settings:
+    hbn: { root_dir: "{dpu}", nvue_file: /nvue.yaml, policy_dir: /etc/cumulus/acl/policy.d }
+    dhcp: { reload: [sh, -c, "test -e {dpu}/edit && mv {dpu}/edit {dpu}/etc/frr/frr.conf; DPU_DIR={dpu} {bin}/supervisorctl restart kea-dhcp4"] }
+  steps:
+    - controller: V2
+      files: { edit: an edit }
+      dpu: { bgp: { cut_while: [interface, lo, ip, address, 192.0.2.12/32] } }
+      then: { error: rolled back, runs: V1, files: { state/overwritten/frr.conf: an edit } }
+
 - scenario: an edit of which no copy can be kept is overwritten only by a cut-off
   settings: { hbn: { root_dir: "{dpu}", nvue_file: /nvue.yaml, policy_dir: /etc/cumulus/acl/policy.d } }
   steps:

@@ -93,3 +93,14 @@
     - faults: []
       files: { services.json: null, kea-dhcp4.running: null }
       then: { reported: V2, runs: V2, ran: { restart kea-dhcp4: 1 } }
+
+- scenario: a change that has failed its trial does not pass for having come with a quarantine
+  steps:
+    - controller: V2
+      dpu: { bgp: { cut_while: [interface, lo, ip, address, 192.0.2.12/32] } }
+      then: { error: cut the DPU off, runs: V1 }
+    - controller: { like: V2, change: { /managed_host_config_version: V3-T3, /managed_host_config/quarantine_state: { mode: 0 } } }
+      then: { reported: V3 }
+    - controller: { like: V2, change: { /managed_host_config_version: V4-T4 } }
+      passes: 2
+      then: { error: rolled back, reported: V3 }
