@@ -24,7 +24,7 @@ cases:
     expect: { wait: report its boot }
   - name: a free host goes back for that restart
     facts: { state.path: Ready, hardware.bmc_accounts_unconfirmed: true }
-    expect: { go: HostInit/Discovered }
+    expect: { go: HostInit/Discovered, does: [redfish.force_restart] }
   - name: no tenant gets it meanwhile
     facts: { state.path: Ready, instance.present: true, hardware.bmc_accounts_unconfirmed: true }
     expect: { wait: new accounts }
