@@ -71,7 +71,7 @@ pub(crate) fn plan<'a>(service: &BootService, record: &'a HostRecord, request: R
     match request.choice {
         None => Plan::Wait("the rules choose nothing in the present state"),
         // The database has gone back to before a release, after which the DPU has left the tenant's network.
-        Some(BootTarget::Disk) if request.route == Route::AdminAddress && !record.host.use_admin_network => {
+        Some(BootTarget::Disk) if request.route == Route::AdminAddress && may_have_tenants_system(record) => {
             Plan::Wait("this host has asked from the admin network, where no tenant's system may run")
         }
         Some(BootTarget::Disk) => Plan::Disk,
@@ -83,6 +83,10 @@ pub(crate) fn plan<'a>(service: &BootService, record: &'a HostRecord, request: R
         }
         Some(BootTarget::Discovery) => identity_refusal(service, record, request).map_or(Plan::Discovery, Plan::Wait),
     }
+}
+
+fn may_have_tenants_system(record: &HostRecord) -> bool {
+    !record.host.use_admin_network || record.fenced_dpu().is_some()
 }
 
 /// Whether the host is meant to be on the admin network, and has no instance, or one that waits for its first hand-over

@@ -12,7 +12,7 @@ mod overview;
 mod reports;
 mod state;
 
-pub(crate) use cuts::{LostDoubt, cuts_by_resume, keys_by_port, lacking_keys};
+pub(crate) use cuts::{LackingKeys, cuts_by_resume, keys_by_port, lacking_keys};
 pub use driver::Infiniband;
 pub use exchange::Exchange;
 pub(crate) use keys::{is_free_key, next_key};

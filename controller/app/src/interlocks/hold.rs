@@ -18,7 +18,12 @@ use proto::site;
 use rules::{Harm, RuleSet, Snapshot};
 
 use super::{
-    custody::Possession, kept_disks::KeptDisks, retirement::Retirement, tenancy::Tenancy, unknown_tenant::Doubt,
+    custody::Possession,
+    kept_disks::KeptDisks,
+    other_instance::{has_instance_ended, lost_instance},
+    retirement::Retirement,
+    tenancy::Tenancy,
+    unknown_tenant::Doubt,
     unreadable::Unreadable,
 };
 
@@ -165,6 +170,12 @@ impl Hold {
                 format!(
                     "{tenant} has this host, and nobody has asked for that. Correct the rules{back}; {pass} lets it \
                      through once"
+                )
+            }
+            Cause::Doubt(Doubt::Fenced(dpu)) if has_instance_ended(record) && lost_instance(record).is_none() => {
+                format!(
+                    "DPU {dpu} shows that the host's instance has ended. Once that is deleted with `sitectl instance delete`, \
+                 `sitectl dpu accept {dpu}` lets its release go on, which erases the host"
                 )
             }
             Cause::Doubt(Doubt::Fenced(dpu)) => format!(

@@ -42,6 +42,8 @@ pub struct Cabling {
     left: HashSet<Cable>,
     /// These cables have the GUID that belongs on them, and nobody doubts it.
     settled: HashMap<Cable, Guid>,
+    /// Some host has a port in doubt since a restore.
+    has_doubt_from_restore: bool,
 }
 
 impl Cabling {
@@ -62,6 +64,7 @@ impl Cabling {
     /// Notes the known cables of a host.
     pub fn learn(&mut self, name: &str, host: &HostPorts) {
         let name = Arc::from(name);
+        self.has_doubt_from_restore |= host.has_doubt_from_restore();
         self.owners.extend(host.known_cables().map(|cable| (cable, Arc::clone(&name))));
         for place in host.ports.iter().map(|port| &port.place) {
             for stranger in place.stranger.iter().chain(&place.earlier_strangers) {
@@ -82,6 +85,9 @@ impl Cabling {
 
     /// Records where a host's ports are and who is on its cables, and takes the ports in doubt out of their partitions.
     pub fn locate(&self, host: &mut HostPorts, now: Timestamp) {
+        if !self.has_doubt_from_restore {
+            host.clear_partners();
+        }
         self.drop_lost_cables(host);
         for port in &mut host.ports {
             port.place.left_cables.retain(|cable| !self.owners.contains_key(cable));

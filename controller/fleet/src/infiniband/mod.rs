@@ -35,6 +35,7 @@ mod port;
 mod port_state;
 mod ports;
 mod repair;
+mod restore;
 mod serials;
 mod standing;
 #[cfg(test)]

@@ -39,6 +39,8 @@ pub(super) enum Doubt {
     Serial { replaced: String },
     /// After a restore, the port lacked this key while other ports of its host had it. The backup may lack a doubt.
     Restored { lacked: PKey },
+    /// The port may be the other half of that host's mix-up. This also ends once no doubt from a restore is left.
+    Partner { partner_of: String },
 }
 
 /// A GUID that a host does not have, with the cable on which it was last seen.
@@ -209,6 +211,9 @@ impl Place {
             }
             Doubt::Restored { lacked } => {
                 format!("may be in another machine, as it had lost the key {lacked} before the site was restored")
+            }
+            Doubt::Partner { partner_of } => {
+                format!("may be in {partner_of}, whose doubt a restore has lost: look into that host first")
             }
         }));
         match self.stranger {

@@ -11,7 +11,7 @@ use types::{
 };
 
 use super::{
-    place::{Cable, Doubt, Stranger},
+    place::{Cable, Stranger},
     port::{Link, Port},
     ports::{AdapterSerials, HostPorts},
 };
@@ -153,14 +153,6 @@ impl HostPorts {
     #[must_use]
     pub fn has_in_place(&self, guid: Guid) -> bool {
         self.ports.iter().any(|port| port.guid == guid && port.is_in_place())
-    }
-
-    /// Takes a port out of its partition until a witness of its host ends the doubt, because a restore may have lost one.
-    pub fn doubt_after_restore(&mut self, guid: Guid, lacked: PKey, now: Timestamp) {
-        if let Some(port) = self.ports.iter_mut().find(|port| port.guid == guid && port.is_own()) {
-            port.place.doubt.get_or_insert(Doubt::Restored { lacked });
-            port.want(None, now);
-        }
     }
 
     /// Returns the cable on which this host has last seen a GUID.

@@ -155,16 +155,17 @@ async fn a_restore_from_before_a_mix_up_gives_no_key_back() {
     let request = ResumeSiteRequest { force: true, ..Default::default() };
     let resumed = site.operators.resume_site(Request::new(request)).await.unwrap().into_inner();
     assert!(resumed.next_steps.concat().contains("0x0002c90300000101 in 0000:01:00.0/1 of host-1"), "{resumed:?}");
-    site.acknowledge_all(1).await;
+    for n in 1..=3 {
+        site.set_trust(n, fleet::DatabaseTrust::Vouched).await;
+    }
     site.odd.clear();
     site.round().await;
     assert_eq!(site.keys(1).await, [NO_KEY, RED]);
+    assert!(site.alerts(3).await.concat().contains("may be in host-1"), "the free host may be the other half");
     site.accept(1, "cables", false).await.unwrap();
-    for n in [2, 3] {
-        site.acknowledge_all(n).await;
-    }
     site.round().await;
     assert_eq!(site.keys(1).await, [RED; 2]);
+    assert_eq!(site.alerts(3).await, [""; 0]);
 }
 
 #[tokio::test]

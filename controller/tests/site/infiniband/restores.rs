@@ -12,7 +12,7 @@ use super::{Fabric, POOL, absent, active, all_ports, guid};
 use crate::support::{Database, TENANT, host};
 
 impl Fabric {
-    async fn set_trust(&self, n: usize, trust: DatabaseTrust) {
+    pub(super) async fn set_trust(&self, n: usize, trust: DatabaseTrust) {
         let finding = DatabaseTrust::FINDING.finding(&trust, Timestamp::now());
         self.write(async |tx| {
             tx.put_finding(&host(n), &finding).await.unwrap();

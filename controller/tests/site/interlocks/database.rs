@@ -260,6 +260,15 @@ async fn a_host_that_its_tenant_may_have_got_boots_its_disk_during_the_pause_and
 }
 
 #[tokio::test]
+async fn a_host_whose_dpu_serves_a_lost_instance_boots_its_disk() {
+    let site = restored(ManagedSite::start(1, "Ready").await).await;
+    site.report(serving(1, 9)).await.unwrap();
+    assert!(site.app.operations().boots_disk_instead(&site.record(1).await));
+    accept(&site).await.unwrap();
+    assert!(!site.app.operations().boots_disk_instead(&site.record(1).await));
+}
+
+#[tokio::test]
 async fn a_call_home_ends_an_installation_whose_result_a_restore_has_lost() {
     let site = ManagedSite::start(1, "Ready").await;
     let id = super::rent(&site, 1).await.remove(0);
@@ -328,6 +337,10 @@ async fn an_instance_that_has_ended_since_the_backup_is_named_and_does_not_come_
     assert!(accept(&site).await.unwrap_err().message().contains("`sitectl instance delete "));
 
     resume(&site, true).await;
+    let operator = app::ops::Caller::new(app::ops::Role::Operator, None);
+    let ops = site.app.operations();
+    assert!(ops.is_boot_held(&site.record(1).await), "its disk would run on the admin network");
+    assert!(ops.return_host(&operator, "host-1").await.unwrap_err().to_string().contains("can only be deleted"));
     let shown = site.instance(&ended).await;
     assert!(shown.status.unwrap().tenant.unwrap().state_details.contains("can only be deleted"));
     let mut config = shown.config.unwrap();

@@ -20,7 +20,8 @@ use crate::{
     bmc_identity,
     interlocks::{
         Circumstances, Custody, Doubt, Held, Hold, Intent, Interlock, OperatorPass, Possession, RETURN, Retirement,
-        Stage, check, has_instance_ended, has_reported_since, lost_hand_over, runs_other_instance, unknown_tenant_risk,
+        Stage, check, has_instance_ended, has_reported_since, lost_hand_over, lost_instance, runs_other_instance,
+        unknown_tenant_risk,
     },
     ops::{
         caller::{Caller, Permission},
@@ -28,6 +29,7 @@ use crate::{
         detailed_error::DetailedError,
         error::{OpError, invalid},
         evidence::waiver::waive_wipe,
+        instances::ended::check_not_ended,
         paging::{Page, PageSize},
         restore::system_disk::forget_system_disk,
     },
@@ -158,6 +160,7 @@ impl Operations {
         let host = crate::ops::names::stored_host(&mut tx, host).await?;
         let record = tx.host_record(&host.id).await?;
         let refused = |why: &str| Err(OpError::FailedPrecondition(format!("{} {why}", host.name)));
+        check_not_ended(&record, &format!("the instance on {}", host.name))?;
         let rules = self.queries.rules().of(&record);
         let Some(tenancy) = lost_hand_over::tenancy_to_return_to(&record, &rules)? else {
             return refused("has no tenant who has used it");
@@ -292,15 +295,26 @@ impl Operations {
     /// Returns true if the host boots nothing, because an interlock holds what its rules choose.
     #[must_use]
     pub fn is_boot_held(&self, record: &HostRecord) -> bool {
-        self.permitted_boot(record).is_err()
+        self.queries.boots(record).is_some() && !matches!(self.permitted_boot(record), Ok(Some(_)))
     }
 
-    /// What a host boots: what its rules choose, unless that is held. A host that its tenant uses boots its disk
-    /// then, and also if they choose nothing. So does one that its tenant may have got since the backup.
+    /// Returns what a host boots. After a restore, its DPUs know better than the rules whose system is on its disk.
     pub(in crate::ops) fn permitted_boot(&self, record: &HostRecord) -> Result<Option<BootTarget>, Hold> {
-        if lost_hand_over::may_boot_disk(record, self.store.paused_since().is_some()) && !has_instance_ended(record) {
+        if lost_instance(record).is_some() {
             return Ok(Some(BootTarget::Disk));
         }
+        if has_instance_ended(record) {
+            return Ok(self.boot_by_rules(record)?.filter(|target| *target != BootTarget::Disk));
+        }
+        if lost_hand_over::may_boot_disk(record, self.store.paused_since().is_some()) {
+            return Ok(Some(BootTarget::Disk));
+        }
+        self.boot_by_rules(record)
+    }
+
+    /// Returns what a host's rules choose, unless that is held. A host that its tenant uses boots its disk then, and also if
+    /// they choose nothing.
+    fn boot_by_rules(&self, record: &HostRecord) -> Result<Option<BootTarget>, Hold> {
         let choice = self.queries.boots(record).map(|choice| choice.target);
         let is_undisturbed =
             || self.queries.rules().of(record).is_undisturbed(&self.queries.snapshot(record, Timestamp::now()));

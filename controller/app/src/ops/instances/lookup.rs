@@ -9,6 +9,7 @@ use types::Timestamp;
 
 use super::{
     actual_status::STATES,
+    ended::check_not_ended,
     tenant_view::{ended, mask_secrets, tenant_view},
 };
 use crate::ops::{
@@ -199,6 +200,7 @@ impl Operations {
             }
         }
         let instance = found.ok_or_else(|| OpError::NotFound(format!("there is no instance {id}")))?;
+        check_not_ended(&tx.host_record(&instance.host).await?, "the instance")?;
         tx.note_call_home(instance, &caller.to_string(), now).await?;
         tx.commit().await?;
         Ok(now)

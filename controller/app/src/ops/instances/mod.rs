@@ -3,6 +3,7 @@
 pub(super) mod actual_status;
 pub(super) mod allocate;
 pub(super) mod config;
+pub(super) mod ended;
 mod extension_service;
 mod features;
 pub(super) mod install_setup;

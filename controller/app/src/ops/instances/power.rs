@@ -8,10 +8,12 @@ use rules::Purpose;
 use store::Tx;
 use types::Timestamp;
 
-use super::{lookup::known_instance, reserved_labels::check_unprotected, tenant_view::unapproved_updates};
+use super::{
+    ended::check_not_ended, lookup::known_instance, reserved_labels::check_unprotected, tenant_view::unapproved_updates,
+};
 use crate::{
     facts,
-    interlocks::{Unreadable, has_instance_ended, runs_other_instance, unknown_tenant_risk},
+    interlocks::{Unreadable, unknown_tenant_risk},
     ops::{
         caller::{Caller, Permission},
         context::Operations,
@@ -165,15 +167,6 @@ fn check_confirmed(record: &HostRecord) -> Result<(), OpError> {
     let why = "the site was restored from a backup, and has not confirmed what this instance's host runs: if the instance \
                is off, start it first, and otherwise ask the site's operators";
     Err(OpError::FailedPrecondition(why.to_owned()))
-}
-
-/// Refuses to switch the power for an instance that only a restored database still has. Its host may be another tenant's.
-pub(in crate::ops) fn check_not_ended(record: &HostRecord, subject: &str) -> Result<(), OpError> {
-    if !has_instance_ended(record) && !runs_other_instance(record) {
-        return Ok(());
-    }
-    let why = format!("{subject} had ended before the site was restored from a backup, so it can only be deleted");
-    Err(OpError::FailedPrecondition(why))
 }
 
 /// Refuses to start a host that an operator has turned off. Tenants are not told the operator's reason.

@@ -11,14 +11,13 @@ use types::Timestamp;
 
 use super::{
     actual_status::{actual_status, terminated_status},
+    ended::why_ended,
     install_view::installation_details,
     interface_view::interface_statuses,
-    power::check_not_ended,
 };
 use crate::{
     findings::INSTANCE_REFUSAL,
     ops::{
-        error::OpError,
         held_release::is_release_held,
         infiniband::{interface_status, link_trouble},
     },
@@ -54,9 +53,9 @@ pub(super) fn tenant_view(
         add_detail(&mut details, &trouble);
     }
     if instance.deletion_requested_at.is_none()
-        && let Err(OpError::FailedPrecondition(why)) = check_not_ended(record, "it")
+        && let Some(why) = why_ended(record, "it")
     {
-        add_detail(&mut details, &why);
+        details = why;
     }
     let rules = queries.rules().of(record);
     let now = Timestamp::now();

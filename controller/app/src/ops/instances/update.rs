@@ -27,11 +27,11 @@ use types::Timestamp;
 
 use super::{
     config::{check_config, scope_config},
+    ended::check_not_ended,
     features::check_interfaces_serve,
     lookup::known_instance,
     os::{follow_update, keep_unsent_os, normalize_os},
     pending_update::{check_replacement, renew_host_network},
-    power::check_not_ended,
     reserved_labels::{ImageLabel, metadata_after_update},
     services::{change_services, wanted_services},
     tenant_view::tenant_view,

@@ -4,12 +4,13 @@ use std::time::Duration;
 
 use fleet::{DatabaseTrust, Dpu, Outcome, OutcomeKind, Transition, infiniband::HostPorts};
 use proto::{MachineId, site};
+use store::Tx;
 use types::Timestamp;
 
 use super::{fencing::unfence, holdings::differs_only_by_rollouts, survey::start_of_cleaning};
 use crate::{
     act::MAX_LEASE_SECONDS,
-    infiniband::LostDoubt,
+    infiniband::LackingKeys,
     interlocks::lost_hand_over,
     inventory::give_missing_addresses,
     ops::{
@@ -58,7 +59,7 @@ impl Operations {
         if resumed {
             self.doubt(caller, &survey.silent_hosts, since).await?;
             self.hold_lost_hand_overs(caller, &survey.lost_hand_overs).await?;
-            self.doubt_ports(caller, &survey.lost_doubts).await?;
+            self.doubt_ports(caller, &survey.lacking_keys).await?;
             self.begin_cleanings_again(caller, &survey.cleanings).await?;
             self.await_lost_leases(caller, &survey.served_hosts, since).await?;
             for some in survey.unconfirmed_ids.chunks(DOUBTS_PER_COMMIT) {
@@ -118,14 +119,27 @@ impl Operations {
         Ok(())
     }
 
-    async fn doubt_ports(&self, caller: &Caller, doubts: &[LostDoubt]) -> Result<(), OpError> {
-        for some in doubts.chunks(DOUBTS_PER_COMMIT) {
+    /// The partners come second, because their doubts last only as long as one of the first.
+    async fn doubt_ports(&self, caller: &Caller, lacking: &LackingKeys) -> Result<(), OpError> {
+        let Some(first) = lacking.doubts.first() else { return Ok(()) };
+        let now = Timestamp::now();
+        for some in lacking.doubts.chunks(DOUBTS_PER_COMMIT) {
             let mut tx = self.begin_step(caller).await?;
             for doubt in some {
-                let now = Timestamp::now();
-                let mut ports = HostPorts::FINDING.read_or_default(&tx.host_record(&doubt.host).await?)?;
-                ports.doubt_after_restore(doubt.guid, doubt.key, now);
-                tx.put_finding(&doubt.host, &ports.finding(now)).await?;
+                change_ports(&mut tx, &doubt.host, |ports| ports.doubt_after_restore(doubt.guid, doubt.key, now))
+                    .await?;
+            }
+            tx.commit().await?;
+        }
+        for some in lacking.partners.chunks(DOUBTS_PER_COMMIT) {
+            let mut tx = self.begin_step(caller).await?;
+            for (host, guids) in some {
+                let doubt = |ports: &mut HostPorts| {
+                    for guid in guids {
+                        ports.doubt_as_partner(*guid, &first.host_name, now);
+                    }
+                };
+                change_ports(&mut tx, host, doubt).await?;
             }
             tx.commit().await?;
         }
@@ -194,6 +208,12 @@ impl Operations {
         }
         Ok(())
     }
+}
+
+async fn change_ports(tx: &mut Tx, host: &MachineId, change: impl FnOnce(&mut HostPorts)) -> Result<(), OpError> {
+    let mut ports = HostPorts::FINDING.read_or_default(&tx.host_record(host).await?)?;
+    change(&mut ports);
+    Ok(tx.put_finding(host, &ports.finding(Timestamp::now())).await?)
 }
 
 /// Shortens a list that is too long for a response. Its last sentence then says how many are missing.

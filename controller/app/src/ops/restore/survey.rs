@@ -11,7 +11,7 @@ use types::Timestamp;
 use super::holdings::differs_only_by_rollouts;
 use crate::{
     facts::awaits_call_home,
-    infiniband::{LostDoubt, cuts_by_resume, lacking_keys},
+    infiniband::{LackingKeys, cuts_by_resume, lacking_keys},
     interlocks::{has_instance_ended, has_reported_since, lost_hand_over, lost_instance, runs_other_instance},
     ops::context::Operations,
     power,
@@ -58,8 +58,7 @@ pub(super) struct Survey {
     pub(super) cleanings: Vec<MachineId>,
     /// A service may have taken an order for these free hosts since the backup, which would harm a tenant.
     pub(super) served_hosts: Vec<MachineId>,
-    /// These InfiniBand ports may have been in doubt since the backup.
-    pub(super) lost_doubts: Vec<LostDoubt>,
+    pub(super) lacking_keys: LackingKeys,
     /// The resume itself would put a port back into a partition. No DPU stands in the way of that.
     pub(super) opens_infiniband: bool,
     pub(super) openings: Vec<String>,
@@ -101,10 +100,9 @@ impl Operations {
         }
         if let Some(report) = self.fabric.last_complete_report() {
             survey.cuts.extend(cuts_by_resume(site, self.queries.switches(), &report));
-            let lacking = lacking_keys(site, self.queries.switches(), &report);
-            survey.next_steps.extend(lacking.doubts.iter().map(|doubt| doubt.sentence.clone()));
-            survey.lost_doubts = lacking.doubts;
-            survey.openings.extend(lacking.openings);
+            survey.lacking_keys = lacking_keys(site, self.queries.switches(), &report);
+            survey.next_steps.extend(survey.lacking_keys.next_steps());
+            survey.openings.extend(survey.lacking_keys.openings.iter().cloned());
             survey.opens_infiniband = !survey.openings.is_empty();
         } else if self.queries.switches().fabric.is_some() {
             survey
@@ -169,36 +167,8 @@ impl Operations {
         }
         if lost_hand_over::is_shown_by_backup(record, &rules) {
             survey.lost_hand_overs.push(host.id.clone());
-            survey.next_steps.push(format!(
-                "the tenant of {0} may have got it after the backup. If so, run `sitectl interlock return {0}`. \
-                 Otherwise wait until it is held, and run `sitectl interlock pass {0} database`",
-                host.name
-            ));
         }
-        if let Some(ended) = record.instance.as_ref().filter(|instance| instance.deletion_requested_at.is_none())
-            && (has_instance_ended(record) || runs_other_instance(record))
-        {
-            let unless = if lost_instance(record).is_some() { ", unless you adopt its successor" } else { "" };
-            survey.next_steps.push(format!(
-                "instance {} of {} has ended since the backup: run `sitectl instance delete {}` before you accept a DPU of \
-                 {}{unless}",
-                ended.id_and_name(), ended.tenant, ended.id, host.name
-            ));
-        }
-        if record.installation().is_some_and(|installation| installation.is_lost_in_restore()) {
-            survey.next_steps.push(format!(
-                "the installation on {} may have finished after the backup, but reads as failed. If the new system runs, \
-                 ask its tenant to call home again, as recovery.md in the manual shows",
-                host.name
-            ));
-        }
-        if awaits_call_home(record) {
-            survey.next_steps.push(format!(
-                "the system on {} may have called home after the backup. If it runs, ask its tenant to repeat the call, \
-                 as recovery.md in the manual shows. Until then, the instance is not shown as ready",
-                host.name
-            ));
-        }
+        survey.next_steps.extend(instance_steps(record, &rules));
         for dpu in &record.dpus {
             let held = record.numbers_of(&dpu.id).held;
             let has_reported = record.observations.get(&dpu.id).is_some_and(|seen| seen.observed_at > fresh_after);
@@ -288,6 +258,44 @@ impl Operations {
     fn reported_tenant(&self, dpu: &MachineId) -> Option<String> {
         self.store.with_holdings(|table| table.of(dpu)?.tenant.clone())
     }
+}
+
+/// Says what is left to do about the instance that the backup has on a host.
+fn instance_steps(record: &HostRecord, rules: &RuleSet) -> Vec<String> {
+    let host = &record.host.name;
+    let mut steps = Vec::new();
+    let Some(instance) = record.instance.as_ref().filter(|instance| instance.deletion_requested_at.is_none()) else {
+        return steps;
+    };
+    if has_instance_ended(record) || runs_other_instance(record) {
+        let unless = if lost_instance(record).is_some() { ", unless you adopt its successor" } else { "" };
+        return vec![format!(
+            "instance {} of {} has ended since the backup: run `sitectl instance delete {}` before you accept a DPU of \
+             {host}{unless}",
+            instance.id_and_name(),
+            instance.tenant,
+            instance.id
+        )];
+    }
+    if lost_hand_over::is_shown_by_backup(record, rules) {
+        steps.push(format!(
+            "the tenant of {host} may have got it after the backup. If so, run `sitectl interlock return {host}` after the \
+             resume. Otherwise wait until it is held, and run `sitectl interlock pass {host} database`"
+        ));
+    }
+    if record.installation().is_some_and(|installation| installation.is_lost_in_restore()) {
+        steps.push(format!(
+            "the installation on {host} may have finished after the backup, but reads as failed. If the new system runs, \
+             ask its tenant to call home again, as recovery.md in the manual shows"
+        ));
+    }
+    if awaits_call_home(record) {
+        steps.push(format!(
+            "the system on {host} may have called home after the backup. If it runs, ask its tenant to repeat the call, \
+             as recovery.md in the manual shows. Until then, the instance is not shown as ready"
+        ));
+    }
+    steps
 }
 
 /// Returns the state in which a host without a tenant begins its cleaning, if it is past that. Since the backup, its BMC may

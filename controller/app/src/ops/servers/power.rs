@@ -32,9 +32,10 @@ use crate::{
         detailed_error::{DetailedError, invalid_field},
         error::OpError,
         instances::{
+            ended::check_not_ended,
             lookup::known_instance,
             open_requests::end_for_stop,
-            power::{check_not_ended, check_not_kept_off, new_request},
+            power::{check_not_kept_off, new_request},
         },
         reason::Reason,
         tenant_name::TenantFilter,
