@@ -6,11 +6,11 @@ use types::{steady_now, system_now};
 
 use super::{
     Agent,
-    proof::{Baseline, await_sessions, prove},
+    proof::{Baseline, await_sessions, forget_sessions, prove, sessions_to_keep},
 };
 use crate::{
     apply::{
-        ApplyFault, Cause, FormerState, KnownState, Nvue, Plan, apply, dhcp_in_doubt, drop_stale_startup, keep_former,
+        ApplyFault, Cause, FormerState, KnownState, Plan, apply, dhcp_in_doubt, drop_stale_startup, keep_former,
         on_disk, plan, restore,
     },
     desired::Target,
@@ -202,16 +202,15 @@ impl Agent {
 
     /// Returns what has to work again after a change. Sessions that the same change has cut before must not be left out.
     async fn baseline_for(&self, target: &Target, is_controller_reachable: bool) -> Baseline {
-        let was_interrupted = self.applied.notes(Note::Applying);
-        if Nvue::new(&self.settings.hbn, &self.applied).end_earlier_trial().await {
-            await_sessions(&self.settings).await;
-        }
+        let is_verified = self.dpu.is_verified();
         let risks_sessions = self.dpu.marker().is_some_and(|marker| {
             // A quarantine is not on trial, and has the rest of the configuration as it is wanted.
             let may_be_in_quarantine = marker.duties.quarantine && FailedTrials::has_text(&target.nvue, &self.applied);
-            may_be_in_quarantine || (!self.dpu.is_verified() && (was_interrupted || marker.underlay != target.underlay))
+            may_be_in_quarantine || (!is_verified && marker.underlay != target.underlay)
         });
-        Baseline::take(&self.settings, is_controller_reachable, risks_sessions).await
+        let may_run_already = !is_verified && self.applied.notes(Note::Applying);
+        let sessions = sessions_to_keep(&self.settings, &self.applied, may_run_already).await;
+        Baseline::new(&self.settings, sessions, is_controller_reachable, risks_sessions)
     }
 
     async fn apply_once(&mut self, target: &Target, is_controller_reachable: bool) -> Result<(), ApplyFault> {
@@ -226,11 +225,9 @@ impl Agent {
         }
         let (plan, began) = (self.plan_for(target), system_now());
         tracing::debug!(?plan, nvue = target.nvue.short(), "applying");
-        let baseline = if plan.replaces_nvue() && !target.cuts_off_host() {
-            self.baseline_for(target, is_controller_reachable).await
-        } else {
-            Baseline::default()
-        };
+        let is_on_trial = plan.replaces_nvue() && !target.cuts_off_host() && !self.settings.hbn.confirm.is_zero();
+        let baseline =
+            if is_on_trial { self.baseline_for(target, is_controller_reachable).await } else { Baseline::default() };
         let before = FormerState {
             marker: self.dpu.marker(),
             verified: self.dpu.is_verified(),
@@ -260,6 +257,9 @@ impl Agent {
         }
         let done =
             done.inspect_err(|fault| self.dpu.failed(fault.former_runs, self.desired.redacted(&fault.reason)))?;
+        if is_on_trial {
+            forget_sessions(&self.applied);
+        }
         let runs = done.marker.versions.as_ref().map_or("isolated", |versions| versions.managed_host.as_str());
         tracing::info!("the DPU runs {runs} ({})", if done.changed { "changed" } else { "unchanged" });
         let applied = match plan.replaces_nvue() && done.changed {

@@ -9,7 +9,11 @@ use crate::{
     controller::Site,
     hbn::pause,
     health::{Peering, peering},
+    state::{AppliedDir, remove, write_private},
 };
+
+/// This file has the sessions from before a trial that has not passed.
+const SESSIONS: &str = "sessions.json";
 
 /// What works before a change, and must work after it.
 #[derive(Debug, Default)]
@@ -22,15 +26,50 @@ pub(crate) struct Baseline {
 }
 
 impl Baseline {
-    /// What works now. `is_controller_reachable` is what this pass's poll has found. If the change
-    /// `risks_sessions`, their absence is no excuse for it.
-    pub(crate) async fn take(settings: &Settings, is_controller_reachable: bool, risks_sessions: bool) -> Self {
-        if settings.hbn.confirm.is_zero() {
-            return Self::default();
-        }
+    /// `is_controller_reachable` is what this pass's poll has found. If the change `risks_sessions`, their absence is no
+    /// excuse for it.
+    pub(crate) fn new(
+        settings: &Settings,
+        peering: Peering,
+        is_controller_reachable: bool,
+        risks_sessions: bool,
+    ) -> Self {
         let has_controller = is_controller_reachable && settings.rpc.vrf.is_none();
-        let peering = peering(settings).await.unwrap_or_default();
         Self { needs_sessions: risks_sessions && peering.lack().is_some(), peering, has_controller }
+    }
+}
+
+/// Returns the sessions that a trial has to keep, and stores them until one has passed.
+///
+/// An earlier trial may have cut some. If its change `may_run_already`, those count too. If it was rolled back, they get a
+/// while to return, since otherwise the switches are the cause.
+pub(super) async fn sessions_to_keep(settings: &Settings, applied: &AppliedDir, may_run_already: bool) -> Peering {
+    let path = applied.file(SESSIONS);
+    let stored = types::read_file(&path, crate::MAX_FILE_BYTES).unwrap_or_default();
+    let earlier: Peering = serde_json::from_slice(&stored).unwrap_or_default();
+    let deadline = steady_now() + settings.hbn.confirm / 2;
+    let mut sessions = peering(settings).await.unwrap_or_default();
+    if may_run_already {
+        sessions.add(earlier);
+    } else {
+        while earlier.loss(&sessions).is_some() && steady_now() < deadline {
+            pause(settings.hbn.confirm / 100).await;
+            sessions = peering(settings).await.unwrap_or_default();
+        }
+    }
+    let json = serde_json::to_vec(&sessions).unwrap_or_default();
+    if json != stored
+        && let Err(error) = write_private(&path, &json)
+    {
+        tracing::warn!("the sessions from before the trial cannot be recorded in the state directory: {error}");
+    }
+    sessions
+}
+
+/// A trial has passed, so the next one compares with what works then.
+pub(super) fn forget_sessions(applied: &AppliedDir) {
+    if let Err(error) = remove(&applied.file(SESSIONS)) {
+        tracing::warn!("the sessions from before the trial cannot be removed from the state directory: {error}");
     }
 }
 

@@ -63,7 +63,7 @@ pub(crate) fn judge(reading: &BgpReading, expected: &Expectations, findings: &mu
 }
 
 /// The sessions that connect a DPU to the site.
-#[derive(Debug, Default, PartialEq, Eq)]
+#[derive(Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub(crate) struct Peering {
     uplinks: BTreeSet<String>,
     /// An EVPN session is up. Any will do, since a change may replace the route servers.
@@ -86,6 +86,12 @@ impl Peering {
             return Some("no BGP session on any uplink".to_owned());
         }
         Self { has_evpn: true, ..Self::default() }.loss(self)
+    }
+
+    /// Counts the sessions of `other` too.
+    pub(crate) fn add(&mut self, other: Self) {
+        self.uplinks.extend(other.uplinks);
+        self.has_evpn |= other.has_evpn;
     }
 
     /// What `later` lacks of this, if anything.

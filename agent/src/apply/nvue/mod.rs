@@ -71,19 +71,6 @@ impl<'a> Nvue<'a> {
         }
     }
 
-    /// Rolls back a trial that an earlier attempt has left behind. Returns true if there was one, and it is over.
-    pub(crate) async fn end_earlier_trial(&self) -> bool {
-        if !self.journal.has_trial() {
-            return false;
-        }
-        self.try_to_keep_edits();
-        // After a failure, the next attempt tries again, and names the cause.
-        match &self.transport {
-            Transport::Command(nv) => nv.resolve_earlier(&self.journal).await.is_ok(),
-            Transport::Rest(nv) => nv.resolve_earlier(&self.journal).await.is_ok(),
-        }
-    }
-
     /// Has `nv` read `text` as a pending revision, and drops that again. Returns how it differs from what runs.
     pub(crate) async fn rehearse(&self, text: &str) -> Result<Diff, NvueFault> {
         NvCommand::new(self.hbn).rehearse(text).await

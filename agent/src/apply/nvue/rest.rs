@@ -255,7 +255,7 @@ impl<'a> NvRest<'a> {
 
     /// A revision may still be in progress after the agent restarted or stopped waiting for it. Until it has ended,
     /// nothing can be compared. A revision on trial is rolled back.
-    pub(super) async fn resolve_earlier(&self, journal: &Journal<'_>) -> Result<(), NvueFault> {
+    async fn resolve_earlier(&self, journal: &Journal<'_>) -> Result<(), NvueFault> {
         let revisions = match self.ask(APPLY, Method::GET, "/nvue_v1/revision", None).await {
             Err(NvueFault::Refused { .. }) => return journal.ended_unlisted(self.confirm),
             revisions => revisions?,

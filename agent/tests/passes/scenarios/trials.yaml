@@ -104,3 +104,17 @@
     - controller: { like: V2, change: { /managed_host_config_version: V4-T4 } }
       passes: 2
       then: { error: rolled back, reported: V3 }
+
+- scenario: a second trial waits for the sessions that the first one has cut
+  settings: { hbn: { confirm_secs: 4 } }
+  steps:
+    - controller: V2
+      dpu: { bgp: { cut_while: [interface, lo, ip, address, 192.0.2.12/32] } }
+      then: { error: cut the DPU off, runs: V1 }
+    - dpu: { bgp: { cut_while: [interface, lo, ip, address, 192.0.2.12/32], settle_secs: 1 } }
+      hurried: true
+      then: { error: cut the DPU off, runs: V1 }
+    # Sessions that stay away without the change are not its fault.
+    - dpu: { bgp: { peers: { p1_if: Connect } } }
+      hurried: true
+      then: { reported: V2, runs: V2, files: { state/applied/sessions.json: null } }
