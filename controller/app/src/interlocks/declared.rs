@@ -5,7 +5,7 @@ use fleet::declared::Declaration;
 use super::{
     custody::LOST_HAND_OVER,
     kept_disks::KeptDisks,
-    other_instance::OTHER_INSTANCE,
+    other_instance::{LOST_RELEASE, OTHER_INSTANCE},
     pass::OperatorPass,
     retirement::Retirement,
     tenancy::{RETURN, Tenancy},
@@ -20,6 +20,7 @@ pub(crate) const DECLARED_FINDINGS: &[Declaration] = &[
     Declaration::of(&LOST_HAND_OVER),
     Declaration::of(&FENCED_QUARANTINE),
     Declaration::of(&OTHER_INSTANCE),
+    Declaration::of(&LOST_RELEASE),
     Declaration::of(&OperatorPass::FINDING),
     Declaration::of(&Retirement::FINDING),
     Declaration::of(&KeptDisks::FINDING),

@@ -20,6 +20,10 @@ use fleet::{
 pub(crate) const OTHER_INSTANCE: TypedFinding<bool> =
     TypedFinding::declare(Stored::plain(FindingId::OTHER_INSTANCE), Repair::SetFlag, Times::None, End::Instance);
 
+/// A fenced DPU has shown that the database's instance was being released.
+pub(crate) const LOST_RELEASE: TypedFinding<bool> =
+    TypedFinding::declare(Stored::named("interlock.lost_release"), Repair::SetFlag, Times::None, End::Instance);
+
 /// Returns the instance that a fenced DPU of the host serves, unless the database has it there.
 pub(crate) fn lost_instance(record: &HostRecord) -> Option<InstanceId> {
     let own = record.instance.as_ref().map(|instance| instance.id);
@@ -34,9 +38,10 @@ pub(crate) fn runs_other_instance(record: &HostRecord) -> bool {
 }
 
 /// True if the database has the host on its tenant's network, while its primary DPU runs a later version without an
-/// instance, or did so before a quarantine. Other tenants may have used the disks since, so that instance must not come back.
+/// instance or with its release, or did so before a quarantine. Other tenants may have used the disks since, so that instance
+/// must not come back.
 pub(crate) fn has_instance_ended(record: &HostRecord) -> bool {
-    if record.instance.is_some() && OTHER_INSTANCE.is_set(record) {
+    if record.instance.is_some() && (OTHER_INSTANCE.is_set(record) || LOST_RELEASE.is_set(record)) {
         return true;
     }
     let Some(primary) = record.dpus.first() else { return false };

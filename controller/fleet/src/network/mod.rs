@@ -60,7 +60,7 @@ pub use narrowing::widening;
 pub use older_agents::close_walls_by_overrides;
 pub use outside::changed_ways_outside;
 pub use pool_use::{PoolUse, capacities, pool_uses};
-pub use port_group::{RELEASED_GROUP, admits_site_image, rule_from_wire};
+pub use port_group::{RELEASED_GROUP, admits_site_image, is_released_group, rule_from_wire};
 pub use prefixes::{Usable, after, gateway_of, is_host_address, overlap};
 pub use public_addresses::{
     PublicObstacle, awaits_only_public_addresses, public_addresses, public_dpu, public_port, route_public_addresses,

@@ -49,6 +49,12 @@ static RELEASED: LazyLock<SecurityGroup> = LazyLock::new(|| SecurityGroup {
     created_at: Timestamp::default(),
 });
 
+/// Returns true for that group. A tenant's group of the same name has another version.
+#[must_use]
+pub fn is_released_group(wire: &proto::forge::FlatInterfaceNetworkSecurityGroupConfig) -> bool {
+    wire.id == RELEASED_GROUP && wire.version == RELEASED.version.to_string()
+}
+
 /// Returns the rules for packets that a host sends, and for their replies.
 fn both_ways(id: &str, action: TrafficAction, packets: Match) -> [SecurityRule; 2] {
     [(TrafficDirection::Egress, packets), (TrafficDirection::Ingress, packets.reversed())]

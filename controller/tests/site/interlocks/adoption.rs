@@ -391,6 +391,23 @@ async fn reports_that_are_poor_or_disagree_are_refused_with_their_cause() {
 }
 
 #[tokio::test]
+async fn an_instance_whose_release_is_under_way_at_the_restore_does_not_come_back() {
+    let site = free_site(1).await;
+    let released = rent(&site, 1, &site.create_vpc().await).await;
+    let backup = Backup::of(&site).await;
+    site.release(&released).await.unwrap();
+    let interfaces = config_of(&site, 1, 0).await.tenant_interfaces;
+    let (site, mut reports) = backup.restore(site, 1).await;
+    reports[0].holdings.as_mut().unwrap().filters = Some(forge::DpuFilters { interfaces, ..Default::default() });
+    site.report(reports.remove(0)).await.unwrap();
+    let dry_run = super::database::resume(&site, false).await;
+    assert_eq!(dry_run.unconfirmed[0].why, "shows that the backup's instance has ended");
+    assert!(accept(&site).await.unwrap_err().message().contains("has ended since the backup"));
+    site.release(&released).await.unwrap();
+    accept(&site).await.unwrap();
+}
+
+#[tokio::test]
 async fn a_quarantine_gives_a_fenced_dpu_nothing_of_an_instance_that_has_ended() {
     for has_later_tenant in [false, true] {
         let site = free_site(1).await;

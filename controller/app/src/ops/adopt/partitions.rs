@@ -16,7 +16,10 @@ impl Adoption<'_> {
         for (id, keys) in self.keys_by_partition().await? {
             let key = keys.first().copied();
             if keys.len() > 1 {
-                return Err(refusal(format!("its ports in the InfiniBand partition {id} have several keys")));
+                return Err(refusal(format!(
+                    "its ports in the InfiniBand partition {id} have several keys. If adapters have moved since the backup, \
+                     resume with `--force`, name them with `sitectl host accept-parts --port`, and adopt again"
+                )));
             }
             if let Some(stored) = known.iter().find(|partition| partition.id == id) {
                 let is_own = stored.tenant == self.reported.tenant && !stored.is_terminating;

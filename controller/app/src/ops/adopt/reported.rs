@@ -153,7 +153,12 @@ impl ReportedInstance {
     /// Refuses an instance that was on its way out, or that cannot be the later one on its host.
     pub(super) fn check_lasts(&self, record: &HostRecord) -> Result<(), String> {
         if self.ports.iter().any(|port| port.group.as_ref().is_some_and(|group| group.name == RELEASED_GROUP)) {
-            return Err("the instance has been deleted: accept its DPUs, so that the host is wiped".to_owned());
+            let first = if record.instance.is_some() {
+                "delete the backup's instance on it, quarantine the host, and "
+            } else {
+                ""
+            };
+            return Err(format!("the instance has been deleted: {first}accept its DPUs, so that the host is wiped"));
         }
         if record.request(RequestKind::ForceDelete).is_some() {
             return Err("the host is being deleted".to_owned());

@@ -10,13 +10,14 @@ use std::{collections::BTreeSet, net::IpAddr};
 
 use fleet::{
     Dpu, Enforced, Holding, Holdings, HoldingsTable, HostRecord, InstanceInterface, Observation, SinceBackup, Vpc,
-    network::NetworkVersions,
+    network::{NetworkVersions, is_released_group},
 };
 use ipnet::IpNet;
 use proto::{ConfigVersion, MachineId, forge::DpuHoldings};
 use store::{Store, StoreError, Tx};
+use types::Timestamp;
 
-use crate::{network::rivals_of_vpc, ops::error::OpError};
+use crate::{interlocks::LOST_RELEASE, network::rivals_of_vpc, ops::error::OpError};
 
 /// At most so much is kept for one DPU, and as much for its peers. A real one uses far less.
 const MAX_HOLDINGS: usize = 4_096;
@@ -41,6 +42,10 @@ impl ReportedUse<'_> {
         dpu: &Dpu,
         is_fenced: bool,
     ) -> Result<(), StoreError> {
+        if is_fenced && self.shows_lost_release(record) {
+            Box::pin(note_lost_release(store, record)).await?;
+            return Box::pin(self.add(store, SinceBackup::OwnChanges)).await;
+        }
         if is_fenced {
             return Box::pin(self.add(store, self.since_backup(store, record, dpu))).await;
         }
@@ -53,6 +58,16 @@ impl ReportedUse<'_> {
             return Box::pin(store.set_holdings(&dpu.id, None)).await;
         }
         Ok(())
+    }
+
+    /// Returns true if the DPU has the instance that the database has for it, but as one that is being released.
+    fn shows_lost_release(self, record: &HostRecord) -> bool {
+        let Some(instance) = &record.instance else { return false };
+        let interfaces = self.holdings.iter().flat_map(|reported| &reported.filters).flat_map(|it| &it.interfaces);
+        let mut groups = interfaces.filter_map(|interface| interface.network_security_group.as_ref());
+        self.seen.instance == Some(instance.id)
+            && instance.deletion_requested_at.is_none()
+            && groups.any(is_released_group)
     }
 
     /// Updates the table for a DPU that the site does not know, and that keeps what it runs.
@@ -141,6 +156,19 @@ impl ReportedUse<'_> {
             _ => self.seen.instance.is_none(),
         }
     }
+}
+
+async fn note_lost_release(store: &Store, record: &HostRecord) -> Result<(), StoreError> {
+    if LOST_RELEASE.is_set(record) {
+        return Ok(());
+    }
+    let mut tx = store.write().await?;
+    // The finding must not be left for the host's next instance.
+    let present = tx.instance_on(&record.host.id).await?.map(|instance| instance.id);
+    if present == record.instance.as_ref().map(|instance| instance.id) {
+        tx.put_finding(&record.host.id, &LOST_RELEASE.finding(&true, Timestamp::now())).await?;
+    }
+    tx.commit().await
 }
 
 fn add_bounded(set: &mut BTreeSet<Holding>, more: impl Iterator<Item = Holding>) {

@@ -244,8 +244,8 @@ impl Operations {
                 let tenant = self.reported_tenant(&dpu.id).unwrap_or_else(|| "an unknown tenant".to_owned());
                 format!("disconnects instance {served} of {tenant}")
             }
+            _ if has_instance_ended(record) => "lets the release of the ended instance go on".to_owned(),
             Some(served) => format!("gives instance {served} the configuration that the backup has"),
-            None if has_instance_ended(record) => "lets the release of the ended instance go on".to_owned(),
             None => format!("gives {host} the configuration that the backup has"),
         };
         let has_unknown_data = record.host.use_admin_network && self.may_have_unknown_data(record, dpu, held);
