@@ -142,7 +142,7 @@ async fn pass_step(site: &mut Site, at: usize, order: &WorkOrder) -> Result<()> 
 fn is_refused(site: &Site, at: usize) -> bool {
     site.truth.host(&site.hosts[at].id).is_some_and(|record| {
         let has_failed = record.life.failure.as_ref().is_some_and(|failure| failure.cause == "StepRefused");
-        record.requests.is_empty()
+        record.request(fleet::RequestKind::Retry).is_none()
             && (has_failed || record.life.outcome.reason.contains("is refused: `sitectl host retry`"))
     })
 }
