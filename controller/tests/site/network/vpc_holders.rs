@@ -28,6 +28,13 @@ async fn free(site: &TestSite, address: &str) {
     assert!(site.write(async |tx| tx.release_forgotten(address).await.unwrap()).await);
 }
 
+/// Adds the deleted host again, and does what its wipe and the reading of its BMC would.
+async fn bring_back(site: &TestSite) {
+    site.add(&new_hosts(2)).await;
+    site.clean(1).await;
+    site.write(async |tx| tx.remove_finding(&host(1), fleet::FindingId::BMC_ACCOUNTS_DUE).await.unwrap()).await;
+}
+
 async fn a_forgotten_instance_holds_its_vpc_until_it_is_freed(database: &Database) {
     for virtualization in [Virtualization::Etv, Virtualization::Fnn] {
         let site = TestSite::start(&database.url).await;
@@ -44,8 +51,7 @@ async fn a_forgotten_instance_holds_its_vpc_until_it_is_freed(database: &Databas
             free(&site, &address).await;
         }
         assert_eq!(delete(&site, "red").await, None);
-        site.add(&new_hosts(2)).await;
-        site.clean(1).await;
+        bring_back(&site).await;
     }
 }
 
@@ -93,7 +99,6 @@ async fn a_forgotten_instance_holds_the_former_peer_of_its_vpc_too(database: &Da
         free(&site, "192.0.2.2").await;
         assert_eq!(delete(&site, "other").await, None);
         assert_eq!(delete(&site, "mine").await, None);
-        site.add(&new_hosts(2)).await;
-        site.clean(1).await;
+        bring_back(&site).await;
     }
 }
