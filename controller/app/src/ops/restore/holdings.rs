@@ -17,7 +17,7 @@ use proto::{ConfigVersion, MachineId, forge::DpuHoldings};
 use store::{Store, StoreError, Tx};
 use types::Timestamp;
 
-use crate::{interlocks::LOST_RELEASE, network::rivals_of_vpc, ops::error::OpError};
+use crate::{change::ChangeContext, interlocks::LOST_RELEASE, network::rivals_of_vpc, ops::error::OpError};
 
 /// At most so much is kept for one DPU, and as much for its peers. A real one uses far less.
 const MAX_HOLDINGS: usize = 4_096;
@@ -162,7 +162,7 @@ async fn note_lost_release(store: &Store, record: &HostRecord) -> Result<(), Sto
     if LOST_RELEASE.is_set(record) {
         return Ok(());
     }
-    let mut tx = store.write().await?;
+    let mut tx = ChangeContext::new(store, None).begin().await?;
     // The finding must not be left for the host's next instance.
     let present = tx.instance_on(&record.host.id).await?.map(|instance| instance.id);
     if present == record.instance.as_ref().map(|instance| instance.id) {
