@@ -6,6 +6,8 @@ use types::{steady_now, system_now};
 
 use super::{
     Agent,
+    dpu::Dpu,
+    drift::DriftWatch,
     proof::{Baseline, await_sessions, forget_sessions, prove, sessions_to_keep},
 };
 use crate::{
@@ -15,7 +17,7 @@ use crate::{
     },
     desired::Target,
     hbn::{applied_revision, is_nvue_away},
-    state::{Digest, FailedTrials, Note},
+    state::{AppliedDir, Digest, FailedTrials, Marker, Note},
 };
 
 /// Longest time from an apply to the marker's time.
@@ -33,6 +35,9 @@ impl Agent {
     pub(super) async fn converge(&mut self, is_controller_reachable: bool) -> bool {
         let was_verified = self.dpu.is_verified();
         let is_paused = self.desired.target().is_some_and(|target| !self.retry.may_try(&attempt(target), steady_now()));
+        if !is_paused {
+            self.isolate_before_trial(is_controller_reachable).await;
+        }
         let due = self.due_target();
         let is_due = due.is_some();
         if let Some(target) = due {
@@ -42,6 +47,22 @@ impl Agent {
             self.fall_back(is_paused || is_due).await;
         }
         is_due || !was_verified
+    }
+
+    /// A change that comes with a quarantine could cut the DPU off, too. So the host is isolated first, and then the change
+    /// has its trial. If the isolation fails, the quarantine is applied without one.
+    async fn isolate_before_trial(&mut self, is_controller_reachable: bool) {
+        if self.settings.hbn.confirm.is_zero() || self.dpu.verified_marker().is_some_and(Marker::cuts_off_host) {
+            return;
+        }
+        let Some(isolation) = self.dpu.marker().and_then(|marker| self.desired.isolation_before_trial(marker)) else {
+            return;
+        };
+        tracing::info!("the quarantine comes with another change, so the host is isolated before that has its trial");
+        match self.apply_in_any_form(isolation, is_controller_reachable).await {
+            Ok(_) => await_sessions(&self.settings).await,
+            Err(fault) => tracing::warn!("the host cannot be isolated: {}", self.desired.redacted(&fault.reason)),
+        }
     }
 
     /// An attempt that fails brings the last good configuration back by itself. Only a public address that the controller
@@ -104,10 +125,11 @@ impl Agent {
             Err(fault) => fault,
         };
         let mut reason = self.desired.redacted(&fault.reason);
+        if fault.cause == Cause::FailedTrial && target.cuts_off_host() {
+            reason += "; the host stays cut off";
+        }
         match fault.cause {
-            Cause::FailedTrial => {
-                FailedTrials::note(target.change(), target.nvue.clone(), reason.clone(), &self.applied)
-            }
+            Cause::FailedTrial => FailedTrials::note(target.change(), reason.clone(), &self.applied),
             // Its next trial compares with the sessions of the configuration that is back.
             Cause::NoSessions => await_sessions(&self.settings).await,
             _ => (),
@@ -131,7 +153,10 @@ impl Agent {
             tracing::warn!("{reason}");
         } else {
             let pause = self.retry.failed(attempt(&target), steady_now());
-            tracing::error!("{reason}; next try in {} s", pause.as_secs_f32());
+            match self.pause_after_trial(&target) {
+                Some((_, hours)) => tracing::error!("{reason}; next try in {hours} h"),
+                None => tracing::error!("{reason}; next try in {} s", pause.as_secs_f32()),
+            }
         }
         self.dpu.failed(self.dpu.is_verified(), reason);
         self.release.invalidate_if_unknown();
@@ -170,19 +195,27 @@ impl Agent {
     /// Why a target is not even tried.
     fn why_not(&self, target: &Target) -> Option<String> {
         let marker = self.dpu.marker();
-        if target.cuts_off_host() || marker.is_some_and(|marker| marker.nvue == target.nvue) {
+        let can_undo = former_state(&self.dpu, &self.drift, &self.applied).can_undo(target);
+        if !can_undo || marker.is_some_and(|marker| marker.nvue == target.nvue) {
             return None;
         }
         let (wanted, served) = (target.versions.as_ref(), marker.and_then(|marker| marker.versions.as_ref()));
         let [wanted, served] = [wanted, served].map(|versions| versions?.instance_id.as_ref());
-        if wanted.is_some() && wanted != served && self.desired.requires_policy() && !self.policy.is_installed() {
+        let lets_tenant_in = wanted.is_some() && wanted != served && !target.cuts_off_host();
+        if lets_tenant_in && self.desired.requires_policy() && !self.policy.is_installed() {
             return Some("the host gets no tenant while the policy file is not installed".to_owned());
         }
+        let (reason, hours) = self.pause_after_trial(target)?;
+        Some(format!("{reason}; it is tried again after {hours} h, under a new version, or on SIGHUP"))
+    }
+
+    /// Returns why the target has failed its trial and for how many hours it waits, unless that pause is over.
+    fn pause_after_trial(&self, target: &Target) -> Option<(String, u64)> {
         // Sessions can also drop by chance, which is more likely the cause if the change has left them alone.
-        let tries = if marker.is_some_and(|marker| marker.underlay == target.underlay) { 2 } else { 1 };
+        let tries = if self.dpu.marker().is_some_and(|marker| marker.underlay == target.underlay) { 2 } else { 1 };
         let failed = FailedTrials::of(&target.change(), &self.applied)?;
         let hours = failed.pause(tries, system_now())?;
-        Some(format!("{}; it is tried again after {hours} h, under a new version, or on SIGHUP", failed.reason))
+        Some((failed.reason, hours))
     }
 
     /// Applies a target, and after each refusal its next form. Returns the form that runs, or the first fault.
@@ -203,11 +236,7 @@ impl Agent {
     /// Returns what has to work again after a change. Sessions that the same change has cut before must not be left out.
     async fn baseline_for(&self, target: &Target, is_controller_reachable: bool) -> Baseline {
         let is_verified = self.dpu.is_verified();
-        let risks_sessions = self.dpu.marker().is_some_and(|marker| {
-            // A quarantine is not on trial, and has the rest of the configuration as it is wanted.
-            let may_be_in_quarantine = marker.duties.quarantine && FailedTrials::has_text(&target.nvue, &self.applied);
-            may_be_in_quarantine || (!is_verified && marker.underlay != target.underlay)
-        });
+        let risks_sessions = !is_verified && self.dpu.marker().is_some_and(|marker| marker.underlay != target.underlay);
         let may_run_already = !is_verified && self.applied.notes(Note::Applying);
         let sessions = sessions_to_keep(&self.settings, &self.applied, may_run_already).await;
         Baseline::new(&self.settings, sessions, is_controller_reachable, risks_sessions)
@@ -225,15 +254,10 @@ impl Agent {
         }
         let (plan, began) = (self.plan_for(target), system_now());
         tracing::debug!(?plan, nvue = target.nvue.short(), "applying");
-        let is_on_trial = plan.replaces_nvue() && !target.cuts_off_host() && !self.settings.hbn.confirm.is_zero();
+        let before = former_state(&self.dpu, &self.drift, &self.applied);
+        let is_on_trial = plan.replaces_nvue() && before.can_undo(target) && !self.settings.hbn.confirm.is_zero();
         let baseline =
             if is_on_trial { self.baseline_for(target, is_controller_reachable).await } else { Baseline::default() };
-        let before = FormerState {
-            marker: self.dpu.marker(),
-            verified: self.dpu.is_verified(),
-            lists_revisions: self.drift.known().is_some(),
-            applied: &self.applied,
-        };
         let (site, settings) = (&mut self.site, &self.settings);
         let is_small = before.differs_only_in_public_addresses(target);
         let steady = if is_small { settings.hbn.steady.min(STEADY_FOR_PUBLIC_ADDRESSES) } else { settings.hbn.steady };
@@ -282,6 +306,10 @@ impl Agent {
         }
         Ok(())
     }
+}
+
+fn former_state<'a>(dpu: &'a Dpu, drift: &DriftWatch, applied: &'a AppliedDir) -> FormerState<'a> {
+    FormerState { marker: dpu.marker(), verified: dpu.is_verified(), lists_revisions: drift.known().is_some(), applied }
 }
 
 /// Whether another text is worth a try. For a cut-off it is, whatever NVUE has failed at.

@@ -27,8 +27,8 @@ use crate::{
     controller::{Fetched, Instruction, Report, Retry, Site, StreamEvent},
     desired::Desired,
     hbn::{
-        FileReadings, HbnContainer, HostPorts, Release, applied_revision, changed_since, last_dhcp_requests,
-        sees_generated_files,
+        CommandResult, HbnContainer, HostPorts, Release, applied_revision, changed_since, file_digests,
+        last_dhcp_requests, sees_generated_files,
     },
     health::{self, Findings, Probe, Severity},
     metadata::MetadataService,
@@ -189,7 +189,7 @@ impl Agent {
             // First, as it takes milliseconds and needs nothing of HBN.
             self.representors.cut_off(&self.settings.hbn).await;
         }
-        self.container.look_up(&mut self.settings).await;
+        let mut containers = self.container.look_up(&mut self.settings).await;
         self.follow_container();
         // Before the network changes, which takes time and may fail.
         self.metadata.follow(&fetched.instruction);
@@ -197,17 +197,18 @@ impl Agent {
         self.metadata.serve(self.dpu.verified_versions());
         let is_refused = matches!(fetched.instruction, Instruction::KeepLast);
         self.follow(fetched.instruction).await;
-        if !self.container.is_away() {
-            self.change_hbn(fetched.reachable).await;
+        if !self.container.is_away() && self.change_hbn(fetched.reachable).await {
+            // A change takes time, in which HBN may have started anew.
+            containers = self.container.look_up(&mut self.settings).await;
         }
         self.set_representors().await;
         self.metadata.serve(self.dpu.verified_versions());
         let has_moved = fetched.reachable && self.site.relocate(&self.settings, self.dpu.marker()).await;
-        let mut findings = self.check().await;
+        let mut findings = self.check(containers.as_ref()).await;
         let replaced = self.follow_container();
         let contact = self.dpu.probed(findings.is_hbn_unreachable());
         match contact {
-            Contact::Steady if self.mend_dhcp(&findings).await => findings = self.check().await,
+            Contact::Steady if self.mend_dhcp(&findings).await => findings = self.check(containers.as_ref()).await,
             Contact::Steady => (),
             Contact::Lost => self.release.invalidate(),
             Contact::Returned => {
@@ -223,28 +224,31 @@ impl Agent {
         (findings, replaced || has_moved || contact == Contact::Returned)
     }
 
-    async fn change_hbn(&mut self, is_controller_reachable: bool) {
+    /// Returns false if it has left NVUE alone.
+    async fn change_hbn(&mut self, is_controller_reachable: bool) -> bool {
         if !self.desired.cuts_off_host() {
             self.install_policy().await;
         }
-        if self.dpu.is_verified() && !self.applied.has_marker() {
+        if self.dpu.is_verified() && !self.applied.has_marker_and_text() {
             tracing::warn!("the state directory has lost what runs, so that is verified and recorded again");
             self.dpu.drifted();
         }
         let mut files = self.compare_files();
         self.look_for_drift(matches!(files, Some(Comparison::Changed(_)))).await;
-        if self.converge(is_controller_reachable).await {
+        let mut has_acted = self.converge(is_controller_reachable).await;
+        if has_acted {
             files = self.compare_files();
         }
         if self.take_in(files) {
             Nvue::new(&self.settings.hbn, &self.applied).doubt_applied();
             self.dpu.drifted();
-            self.converge(is_controller_reachable).await;
+            has_acted |= self.converge(is_controller_reachable).await;
             self.take_in(self.compare_files());
         }
         if self.desired.cuts_off_host() || !self.policy.is_for(&self.host_interfaces()) {
             self.install_policy().await;
         }
+        has_acted
     }
 
     /// Starts the DHCP server again if it does not serve the configuration that runs. Returns true if that was tried.
@@ -302,7 +306,8 @@ impl Agent {
         if let Some(error) = error {
             agent.dpu.failed(false, error);
         }
-        let mut findings = agent.check().await;
+        let containers = agent.container.look_up(&mut agent.settings).await;
+        let mut findings = agent.check(containers.as_ref()).await;
         health::check_once(&agent.settings, &mut findings).await;
         findings.into()
     }
@@ -416,7 +421,7 @@ impl Agent {
         }
         let hbn = &self.settings.hbn;
         match WrittenFiles::of(&self.dpu.verified_marker()?.nvue, &self.applied) {
-            Some(written) => Some(Comparison::of(&written, &FileReadings::take(hbn).digests())),
+            Some(written) => Some(Comparison::of(&written, &file_digests(hbn))),
             None if !sees_generated_files(hbn) => None,
             None if WrittenFiles::can_be_stored(&self.applied) => Some(Comparison::Unknown),
             None => Some(Comparison::Unrecordable),
@@ -428,9 +433,9 @@ impl Agent {
         files.is_some_and(|comparison| self.generated_files.found(comparison, steady_now()))
     }
 
-    async fn check(&mut self) -> Findings {
-        let containers = self.container.look_up(&mut self.settings).await;
-        let mut findings = health::check(&self.settings, self.dpu.expected(), containers.as_ref()).await;
+    /// `containers` is what the command that lists them has printed, if it is configured.
+    async fn check(&mut self, containers: Option<&CommandResult>) -> Findings {
+        let mut findings = health::check(&self.settings, self.dpu.expected(), containers).await;
         if let Some(marker) = self.dpu.marker() {
             health::check_dhcp_ports(&self.settings, &marker.duties.dhcp_interfaces, &mut findings).await;
         }

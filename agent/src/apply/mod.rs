@@ -2,8 +2,8 @@
 //!
 //! NVUE and the DHCP server change together or not at all. Steps that can be refused come first: the DHCP server's own
 //! check, then NVUE's. If configured, a change is on trial, and is rolled back unless the DPU proves that it still
-//! reaches the site: by NVUE if it can, else by applying the previous text. Isolation and quarantine are never on trial
-//! and never undone. The marker is written when both run; until then everything needed to undo the change is on
+//! reaches the site: by NVUE if it can, else by applying the previous text. The change that cuts the host off is never on
+//! trial and never undone. The marker is written when both run; until then everything needed to undo the change is on
 //! disk. The previous configuration is reported as running only if that is certain: nothing was done, or NVUE confirmed
 //! it. Only `agent` and `card` call this module.
 
@@ -64,7 +64,7 @@ pub(crate) async fn apply(
     if target.versions.is_none() {
         return isolate(plan, &change).await;
     }
-    if target.duties.quarantine {
+    if !before.can_undo(target) {
         return quarantine(plan, &change).await;
     }
     if plan.dhcp == DhcpStep::Install
@@ -102,9 +102,9 @@ pub(crate) async fn apply(
     }
     let runs_since = steady_now();
     // Without a trial of NVUE's, only another text that is recorded can be brought back.
-    let can_undo = || trial.is_some() && before.nvue().is_some();
+    let can_restore = || trial.is_some() && before.nvue().is_some();
     // A text that runs already may be one whose agent was killed before it could prove it.
-    if replaced == NvueDone::OnTrial || can_undo() {
+    if replaced == NvueDone::OnTrial || can_restore() {
         // The rest of the time is for the confirmation itself.
         let time = settings.hbn.confirm.mul_f32(0.8);
         if let Err(why) = prove(time).await {
@@ -206,7 +206,7 @@ fn recorded(target: &Target, before: &FormerState<'_>, changed: bool) -> Result<
         duties: target.duties.clone(),
         since,
     };
-    let is_recorded = before.marker == Some(&marker) && before.applied.has_marker();
+    let is_recorded = before.marker == Some(&marker) && before.applied.has_marker_and_text();
     let written = if is_recorded { Ok(()) } else { before.applied.write(&marker, &target.files.nvue) };
     if written.is_err()
         && target.cuts_off_host()

@@ -82,6 +82,12 @@ pub(crate) struct FormerState<'a> {
 }
 
 impl FormerState<'_> {
+    /// Returns true if a change to this target may be undone. A quarantine may only if the host stays cut off.
+    pub(crate) fn can_undo(&self, target: &Target) -> bool {
+        let is_cut_off = self.verified && self.marker.is_some_and(Marker::cuts_off_host);
+        !target.cuts_off_host() || (target.duties.quarantine && is_cut_off)
+    }
+
     /// Returns true if the DPU is known to run all of a target but its public addresses.
     pub(crate) fn differs_only_in_public_addresses(&self, target: &Target) -> bool {
         self.verified && self.marker.is_some_and(|marker| target.changes_only_public_addresses(marker))

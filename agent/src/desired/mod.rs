@@ -3,6 +3,7 @@
 
 mod consent;
 mod former_rules;
+mod isolation;
 mod render_guard;
 mod source;
 mod target;
@@ -233,8 +234,10 @@ impl Desired {
         if self.unusable.as_mut().is_some_and(same) {
             return;
         }
-        let source = self.source_for(&intent);
-        let (target, fault) = self.usable_target(&intent, &source);
+        let tried = if intent.is_isolated() { self.tried_isolation() } else { None };
+        let to_render = tried.as_ref().unwrap_or(&intent);
+        let source = self.source_for(to_render);
+        let (target, fault) = self.usable_target(to_render, &source);
         if let Some(target) = target {
             self.store(intent);
             self.target = Some(Rendered { of: digest.clone(), source, target });
@@ -277,19 +280,13 @@ impl Desired {
             Err(reason) if intent.cuts_off_host() => {
                 tracing::error!("the host is cut off with the built-in templates: {reason}");
                 let built_in = (!source.is_built_in()).then(|| self.target_of(intent, &Source::built_in()).ok());
-                (built_in.flatten().or_else(|| self.isolation(intent)), Some(reason))
+                (built_in.flatten().or_else(|| self.built_in_isolation(intent)), Some(reason))
             }
             Err(reason) => {
                 tracing::error!("the controller's configuration is not usable, so the running one stays: {reason}");
                 (None, Some(reason))
             }
         }
-    }
-
-    /// The built-in isolation, on the underlay of an intent or else of the one before it.
-    fn isolation(&self, intent: &Intent) -> Option<Target> {
-        let last = intent.last().into_iter().chain(self.last()).find(|last| Underlay::try_from(*last).is_ok());
-        self.target_of(&Intent::Isolated { last: last.cloned().map(Box::new) }, &Source::built_in()).ok()
     }
 
     fn target_of(&self, intent: &Intent, source: &Source) -> Result<Target, String> {
@@ -340,6 +337,7 @@ impl Desired {
     pub(crate) fn runs_as(&mut self, target: Target) {
         let Some(rendered) = &mut self.target else { return };
         rendered.target = target;
+        self.note_tried_underlay();
         let file = IntentFile::of_running(&self.state_dir);
         match self.intent.as_ref().filter(|intent| intent.last().is_some_and(|last| !last.use_admin_network)) {
             Some(intent) if intent.cuts_off_host() => (),
@@ -354,7 +352,7 @@ impl Desired {
     pub(crate) fn last_resort(&self, acknowledged: Option<&Versions>) -> Option<Target> {
         let (intent, rendered) = (self.intent.as_ref()?, self.target.as_ref()?);
         let other = if intent.cuts_off_host() {
-            self.isolation(intent)?
+            self.built_in_isolation(intent)?
         } else {
             let Intent::Config(runs) = IntentFile::of_running(&self.state_dir).read().ok()?? else { return None };
             let response = with_former_rules(intent.last()?, *runs)?;

@@ -1,5 +1,5 @@
-//! Finds HBN's running container, for commands with a placeholder for its id. `agent` calls it before it changes and
-//! before it probes anything.
+//! Finds HBN's running container, for commands with a placeholder for its id. `agent` calls it at the start of each
+//! pass, and again after a change.
 
 use super::command::{CommandResult, run};
 use crate::{

@@ -30,6 +30,12 @@ pub(crate) fn sees_generated_files(hbn: &HbnSection) -> bool {
     paths(hbn).iter().any(|(_, path)| path.parent().is_some_and(Path::is_dir))
 }
 
+/// Returns the digests of the generated files that can be read.
+pub(crate) fn file_digests(hbn: &HbnSection) -> FileDigests {
+    let digest_of = |path: PathBuf| read(&path).ok().map(|bytes| (path, Digest::of_bytes(&bytes)));
+    paths(hbn).into_iter().filter_map(|(_, path)| digest_of(path)).collect()
+}
+
 /// The generated files that can be read at one moment.
 #[derive(PartialEq, Eq)]
 pub(crate) struct FileReadings(BTreeMap<PathBuf, Reading>);
@@ -52,7 +58,7 @@ impl FileReadings {
         Self(readings)
     }
 
-    pub(crate) fn digests(&self) -> FileDigests {
+    fn digests(&self) -> FileDigests {
         self.0.iter().map(|(path, reading)| (path.clone(), reading.digest.clone())).collect()
     }
 

@@ -18,7 +18,9 @@ pub(crate) use applied_revision::{applied_configuration, applied_revision, chang
 pub(crate) use command::{CommandFault, CommandOutput, CommandResult, ask, pause, run};
 pub(crate) use container::HbnContainer;
 pub(crate) use dhcp_server::{dhcp_server_answers, with_dhcp_log};
-pub(crate) use generated::{FileReadings, edited_files, foreign_files, generated_files, sees_generated_files};
+pub(crate) use generated::{
+    FileReadings, edited_files, file_digests, foreign_files, generated_files, sees_generated_files,
+};
 pub(crate) use host_ports::HostPorts;
 pub(crate) use last_request::last_dhcp_requests;
 pub(crate) use links::{link_states, links};

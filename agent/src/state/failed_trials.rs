@@ -13,9 +13,6 @@ const FILE: &str = "failed-trials.json";
 pub(crate) struct FailedTrials {
     /// Digest of its text and versions.
     pub(crate) change: Digest,
-    /// This is the digest of its text alone. Releases up to 0.6.0 did not store it.
-    #[serde(default)]
-    text: Option<Digest>,
     count: u32,
     at: SystemTime,
     pub(crate) reason: String,
@@ -34,19 +31,14 @@ impl FailedTrials {
         Self::read(applied).filter(|stored| stored.change == *change)
     }
 
-    /// Returns true if that change has the NVUE text with this digest, under whichever version.
-    pub(crate) fn has_text(text: &Digest, applied: &AppliedDir) -> bool {
-        Self::read(applied).is_some_and(|stored| stored.text.as_ref() == Some(text))
-    }
-
     fn read(applied: &AppliedDir) -> Option<Self> {
         serde_json::from_slice(&types::read_file(&applied.file(FILE), 1 << 20).ok()?).ok()
     }
 
     /// Counts one more.
-    pub(crate) fn note(change: Digest, text: Digest, reason: String, applied: &AppliedDir) {
+    pub(crate) fn note(change: Digest, reason: String, applied: &AppliedDir) {
         let count = Self::of(&change, applied).map_or(1, |before| before.count.saturating_add(1));
-        let failed = Self { change, text: Some(text), count, at: types::system_now(), reason };
+        let failed = Self { change, count, at: types::system_now(), reason };
         let json = serde_json::to_vec(&failed).unwrap_or_default();
         if let Err(error) = write_private(&applied.file(FILE), &json) {
             tracing::error!("the failed trial cannot be recorded in the state directory: {error}");
@@ -67,13 +59,8 @@ mod tests {
     #[test]
     fn the_pause_doubles_up_to_a_day() {
         let pause = |count, minutes: u64| {
-            let failed = FailedTrials {
-                change: Digest::of(&[]),
-                text: None,
-                count,
-                at: SystemTime::UNIX_EPOCH,
-                reason: String::new(),
-            };
+            let failed =
+                FailedTrials { change: Digest::of(&[]), count, at: SystemTime::UNIX_EPOCH, reason: String::new() };
             failed.pause(2, failed.at + Duration::from_secs(60 * minutes))
         };
         assert_eq!([1, 2, 3, 4, 99].map(|count| pause(count, 59)), [None, Some(1), Some(2), Some(4), Some(24)]);

@@ -108,6 +108,11 @@ impl IntentFile {
         Self(state_dir.join("applied/intent.pb"))
     }
 
+    /// The file for an intent with the underlay and the templates that have run last.
+    pub(crate) fn of_underlay(state_dir: &Path) -> Self {
+        Self(state_dir.join("applied/underlay.pb"))
+    }
+
     pub(crate) fn exists(&self) -> bool {
         self.0.exists()
     }

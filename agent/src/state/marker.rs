@@ -45,6 +45,11 @@ pub(crate) struct Marker {
 }
 
 impl Marker {
+    /// Returns true if its configuration isolates or quarantines the host.
+    pub(crate) fn cuts_off_host(&self) -> bool {
+        self.versions.is_none() || self.duties.quarantine
+    }
+
     /// When the last change was confirmed.
     pub(crate) fn changed_at(&self) -> Option<SystemTime> {
         self.since.parse::<prost_types::Timestamp>().ok()?.try_into().ok()
@@ -101,7 +106,7 @@ impl AppliedDir {
     }
 
     /// Returns true if the marker and its text are both there.
-    pub(crate) fn has_marker(&self) -> bool {
+    pub(crate) fn has_marker_and_text(&self) -> bool {
         self.file("marker.json").exists() && self.file("nvue.yaml").exists()
     }
 

@@ -57,7 +57,9 @@ async fn a_cut_off_ends_a_trial_and_a_command_that_hangs() {
             if isolates {
                 controller.forgets()
             } else {
-                controller.wants(quarantined(answer(3)))
+                let mut taken_back = quarantined(answer(1));
+                "V3-T3".clone_into(&mut taken_back.managed_host_config_version);
+                controller.wants(taken_back)
             }
             controller.notify();
         };

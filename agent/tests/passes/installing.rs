@@ -55,7 +55,7 @@ async fn each_mistake_of_an_installer_is_named() {
             &["tls.token_file: ", "controller: "],
         ),
         (json!({ "hbn": { "root_dir": "/no" } }), &["hbn.nvue_file: there is no directory /no/", "hbn.acltool: there"]),
-        (json!({ "hbn": { "policy_dir": "/no" } }), &["hbn.acltool: there is no directory /no"]),
+        (json!({ "hbn": { "root_dir": "/", "policy_dir": "/no" } }), &["hbn.acltool: there is no directory /no"]),
         (json!({ "hbn": { "acltool": ["no-acltool"] } }), &["hbn.acltool: `no-acltool -L ip` cannot be started"]),
         (json!({ "dhcp": { "reload": ["no-systemctl"] } }), &["dhcp: there is no program no-systemctl"]),
         (json!({ "dhcp": { "config_file": "/no/kea.conf" } }), &["dhcp: there is no directory /no"]),

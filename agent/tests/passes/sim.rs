@@ -26,7 +26,7 @@ const TRIAL_SECS: f64 = 600.0;
 
 /// One simulated DPU, and the configuration of its agent.
 pub(crate) struct Dpu {
-    _temporary: TempDir,
+    _temporary: [TempDir; 2],
     pub(crate) dir: DpuDir,
     pub(crate) config: Value,
     /// How its NVUE answers where the sources are silent, whatever else goes wrong.
@@ -41,6 +41,11 @@ impl Dpu {
         let temporary = tempfile::tempdir().unwrap();
         let dir = DpuDir::at(temporary.path()).unwrap();
         let place = temporary.path().display();
+        // The agent sees nothing of this machine's `/etc`, and the DPU's directory keeps its path.
+        let root = tempfile::tempdir().unwrap();
+        let own_path = root.path().join(temporary.path().strip_prefix("/").unwrap());
+        fs::create_dir_all(own_path.parent().unwrap()).unwrap();
+        std::os::unix::fs::symlink(temporary.path(), own_path).unwrap();
         let command = |words: &[&str]| {
             let (program, arguments) = words.split_first().unwrap();
             let program = programs().path(program).display().to_string();
@@ -55,6 +60,7 @@ impl Dpu {
             "rpc": { "connect_timeout_secs": 60, "call_timeout_secs": 60 },
             "period": { "loop_secs": 0.05, "post_config_check_secs": 0, "longest_backoff_secs": 0.05 },
             "hbn": {
+                "root_dir": root.path(),
                 "nv": command(&["nv"]),
                 "vtysh": command(&["vtysh"]),
                 "command_timeout_secs": 30,
@@ -74,7 +80,7 @@ impl Dpu {
                 "provisioning_server": "192.0.2.54",
             },
         });
-        let dpu = Self { _temporary: temporary, dir, config, answers: NvAnswers::default(), seen: 0.into() };
+        let dpu = Self { _temporary: [temporary, root], dir, config, answers: NvAnswers::default(), seen: 0.into() };
         dpu.fails(Scenario::default());
         dpu
     }

@@ -35,7 +35,7 @@ pub(crate) enum NvueFault {
     Prompt { step: &'static str, question: String },
     #[error("NVUE's daemon went away during `nv config {step}`: {reason}")]
     DaemonGone { step: &'static str, reason: String },
-    #[error("the answer of `nv config {step}` is not understood: {answer}")]
+    #[error("the result of `nv config {step}` is unclear: {answer}")]
     Unclear { step: &'static str, answer: String },
     #[error("{fault}")]
     Command { step: &'static str, fault: CommandFault },

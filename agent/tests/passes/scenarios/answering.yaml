@@ -119,20 +119,30 @@
       then: { runs: V1, reported: V1, alerts: [ConfigDrift] }
     - then: { alerts: [] }
 
-- scenario: a quarantine is never on trial and never undone
+- scenario: a quarantine alone is never on trial and never undone
   cases:
     - it cuts the DPU off:
-        dpu: { bgp: { cut_while: [interface, lo, ip, address, 192.0.2.12/32] } }
+        dpu: { bgp: { cut_while: [interface, pf0hpf_if, link, state, down] } }
         faults: []
-        reported: V2
-      the DHCP server refuses its file: { dpu: {}, faults: [{ on: dhcp_check }], reported: nothing }
+        reported: V1
       the DHCP server does not start: { dpu: {}, faults: [{ on: dhcp_start }], reported: nothing }
   steps:
-    - controller: { like: V2, change: { /managed_host_config/quarantine_state: { mode: 0 } } }
+    - controller: { like: V1, change: { /managed_host_config/quarantine_state: { mode: 0 } } }
       dpu: $dpu
       faults: $faults
+      then: { nvue: V1, reported: $reported, ran: { --confirm: 0 } }
+    - faults: []
+      then: { reported: V1, runs: V1 }
+
+- scenario: a DHCP server that fails does not let a quarantined host in again
+  cases:
+    - it refuses its file: { fault: { on: dhcp_check } }
+      it does not start: { fault: { on: dhcp_start } }
+  steps:
+    - controller: { like: V2, change: { /managed_host_config/quarantine_state: { mode: 0 } } }
+      faults: [$fault]
       passes: 2
-      then: { nvue: V2, reported: $reported, ran: { --confirm: 0 } }
+      then: { runs: isolated, reported: nothing }
     - faults: []
       then: { reported: V2, runs: V2 }
 

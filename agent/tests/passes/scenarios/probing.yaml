@@ -37,6 +37,7 @@
     frr.conf: "# A file with fewer than 100 bytes is no configuration of FRR, but one that was cut off while it was written.\n"
   steps:
     - then: { alerts: [], healthy: true }
+    - then: { alerts: [], probed: { crictl ps: 1 } }
     - dpu: $dpu
       faults: $faults
       then: { alerts: $alerts, probed: { bgp summary: $asks_bgp } }

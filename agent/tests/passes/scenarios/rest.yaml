@@ -158,7 +158,7 @@
   steps:
     - controller: V2
       faults: [{ on: diff, exit: 0, says: '"<html>"' }]
-      then: { error: not understood, reported: V1 }
+      then: { error: is unclear, reported: V1 }
 
 - scenario: an empty answer is no proof that a configuration runs
   rest: true

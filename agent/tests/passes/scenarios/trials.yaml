@@ -94,16 +94,45 @@
       files: { services.json: null, kea-dhcp4.running: null }
       then: { reported: V2, runs: V2, ran: { restart kea-dhcp4: 1 } }
 
-- scenario: a change that has failed its trial does not pass for having come with a quarantine
+- scenario: a change that comes with a quarantine has its trial while the host is isolated
+  cases:
+    - it is new: { before: V1 }
+      it has failed before: { before: V2 }
+    - the agent runs on: { restart: false }
+      the agent restarts: { restart: true }
+  steps:
+    - controller: $before
+      dpu: { bgp: { cut_while: [interface, lo, ip, address, 192.0.2.12/32] } }
+      then: { runs: V1 }
+    - controller: { like: V2, change: { /managed_host_config_version: V3-T3, /managed_host_config/quarantine_state: { mode: 0 } } }
+      then: { error: [rolled back, the host stays cut off], runs: isolated, reported: nothing, alerts: [NetworkConfig] }
+    - restart: $restart
+      passes: 2
+      then: { error: tried again after 1 h, runs: isolated, reported: nothing, alerts: [NetworkConfig] }
+    - controller: { like: V2, change: { /managed_host_config_version: V4-T4 } }
+      passes: 2
+      then: { error: rolled back, runs: isolated, alerts: [NetworkConfig] }
+    - controller: { like: V5, change: { /managed_host_config/quarantine_state: { mode: 0 } } }
+      then: { error: none, reported: V5, nvue: V5 }
+
+- scenario: a change during a quarantine has its trial
+  steps:
+    - controller: { like: V1, change: { /managed_host_config/quarantine_state: { mode: 0 } } }
+      then: { reported: V1, ran: { --confirm: 0 } }
+    - controller: { like: V2, change: { /managed_host_config/quarantine_state: { mode: 0 } } }
+      dpu: { bgp: { cut_while: [interface, lo, ip, address, 192.0.2.12/32] } }
+      then: { error: [rolled back, the host stays cut off], nvue: V1, reported: V1, alerts: [NetworkConfig] }
+
+- scenario: an isolation does not take the underlay of a change that has failed its trial
   steps:
     - controller: V2
       dpu: { bgp: { cut_while: [interface, lo, ip, address, 192.0.2.12/32] } }
       then: { error: cut the DPU off, runs: V1 }
-    - controller: { like: V2, change: { /managed_host_config_version: V3-T3, /managed_host_config/quarantine_state: { mode: 0 } } }
-      then: { reported: V3 }
-    - controller: { like: V2, change: { /managed_host_config_version: V4-T4 } }
-      passes: 2
-      then: { error: rolled back, reported: V3 }
+    - controller: NotFound
+      within: 3
+      then: { runs: isolated, healthy: true }
+    - restart: true
+      then: { runs: isolated, healthy: true }
 
 - scenario: a second trial waits for the sessions that the first one has cut
   settings: { hbn: { confirm_secs: 4 } }
