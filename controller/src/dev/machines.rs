@@ -1,8 +1,6 @@
 //! The simulated machines of a development site: their names, their BMCs, and their entries in a site file.
 
 use std::{
-    collections::BTreeSet,
-    ffi::OsStr,
     fmt::Write as _,
     path::{Path, PathBuf},
     sync::Arc,
@@ -14,9 +12,10 @@ use app::machine_ids::{dpu_id, host_id};
 use bmc::{Redfish, RedfishSettings, Secret};
 use futures_util::future::try_join_all;
 use proto::MachineId;
-use simulator::{DpuCard, FAULT_DIRECTORIES, SimDpu, VendorBmc, dpu_name, host_name};
+use simulator::{DpuCard, SimDpu, VendorBmc, dpu_name, host_name};
 
 use super::{
+    faults,
     measured_boot::Tpms,
     prepare::{BMC_PASSWORD, BMC_USER, UEFI_PASSWORD, prepare},
 };
@@ -26,13 +25,6 @@ pub(super) const ADDRESS_FILE: &str = "controller.address";
 /// Directory with a file for each DPU whose first uplink is down.
 pub(super) const UPLINK_DOWN: &str = "uplink-down";
 
-/// Directories with a file for each host that has a leak, and for each whose drive fails.
-const LEAK: &str = "leak";
-const FAILING_DRIVE: &str = "failing-drive";
-/// This directory has a file for each host whose BMC has an account of a tenant.
-const NEW_ACCOUNT: &str = "new-account";
-/// This directory has a file for each host whose firmware gets new accounts at each boot.
-const FIRMWARE_ACCOUNTS: &str = "uefi-accounts";
 /// The place of the host whose drive fails from the start, in a site that has so many.
 const FAILING_HOST: usize = 5;
 
@@ -221,31 +213,11 @@ impl Machines {
 
     /// Gives each host the faults that files ask for, for as long as the runtime lasts.
     fn follow_fault_files(&self, directory: &Path) -> std::io::Result<()> {
-        let leak = directory.join(LEAK);
-        let drive = directory.join(FAILING_DRIVE);
-        let account = directory.join(NEW_ACCOUNT);
-        let firmware = directory.join(FIRMWARE_ACCOUNTS);
-        [&leak, &drive, &account, &firmware].into_iter().try_for_each(std::fs::create_dir_all)?;
-        FAULT_DIRECTORIES.into_iter().try_for_each(|name| std::fs::create_dir_all(directory.join(name)))?;
-        self.failing().iter().try_for_each(|host| std::fs::write(drive.join(&host.machine.name), ""))?;
-        let machines: Vec<_> = self.hosts.iter().chain([&self.spare_host]).map(|host| host.machine.clone()).collect();
-        tokio::spawn(async move {
-            let names = |directory: &Path| -> BTreeSet<_> {
-                std::fs::read_dir(directory).into_iter().flatten().flatten().map(|file| file.file_name()).collect()
-            };
-            let mut before: [BTreeSet<_>; 4] = Default::default();
-            loop {
-                let now = [names(&leak), names(&drive), names(&account), names(&firmware)];
-                for Machine { name, bmc, .. } in machines.iter().filter(|_| now != before) {
-                    bmc.set_leak(now[0].contains(OsStr::new(name)));
-                    bmc.set_drive_failing(now[1].contains(OsStr::new(name)));
-                    bmc.set_intruder(now[2].contains(OsStr::new(name)));
-                    bmc.set_firmware_accounts(now[3].contains(OsStr::new(name)));
-                }
-                before = now;
-                tokio::time::sleep(POLL_INTERVAL).await;
-            }
-        });
+        let named_bmc = |host: &Host| (host.machine.name.clone(), host.machine.bmc.clone());
+        faults::follow(directory, self.hosts.iter().chain([&self.spare_host]).map(named_bmc).collect())?;
+        if let Some(host) = self.failing() {
+            std::fs::write(directory.join(faults::FAILING_DRIVE).join(&host.machine.name), "")?;
+        }
         Ok(())
     }
 

@@ -3,6 +3,7 @@
 
 mod daemon;
 mod dhcp;
+mod faults;
 mod files;
 mod greeting;
 mod machines;

@@ -56,8 +56,9 @@ pub(super) fn list(machine: &Machine, setup: Option<&Setup>) -> Vec<Drive> {
             let medium = Medium { machine, path: machine.device(&volume.name), qcow2: None };
             let mut layout = Layout::default();
             let state = examine(&medium, volume.bytes, &mut layout);
+            let bytes = machine.nominal_bytes(volume.bytes);
             drives.push(Drive {
-                disk: SystemDisk::new(described.serial.clone(), described.model.clone(), volume.bytes),
+                disk: SystemDisk::new(described.serial.clone(), described.model.clone(), bytes),
                 capacity: described.size_bytes,
                 state: machine.logged(format_args!("examine {}", volume.name), state).unwrap_or(State::Unreadable),
                 has_earlier_system: seeks_earlier_system && has_earlier_system(&medium, &layout),

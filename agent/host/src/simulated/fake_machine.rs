@@ -44,6 +44,10 @@ pub enum Fault {
     CorruptDownload,
     /// The first drive is worn out. It answers, but it is read-only and fails to erase.
     WornDrive,
+    /// The first drive has only a quarter of its capacity left.
+    SmallDrive,
+    /// The first drive's namespace has only a quarter of the drive's capacity.
+    SmallNamespace,
 }
 
 /// A server with two processors, eight GPUs and InfiniBand adapters, a DPU and two NVMe drives. Its clones are the same machine.
@@ -235,8 +239,9 @@ impl System for FakeMachine {
             // To smartctl, that status means a failing disk.
             _ if is_for_first && self.has(Fault::BrokenDrive) => return Ok(fails(8, "Input/output error")),
             ("nvme", ["id-ctrl", ..]) => {
+                let bytes = if is_for_first && self.has(Fault::SmallDrive) { DRIVE_BYTES / 4 } else { DRIVE_BYTES };
                 // TNVMCAP, and SANICAP with cryptographic erase.
-                return Ok(prints([&[0; 280][..], &DRIVE_BYTES.to_le_bytes(), &[0; 40], &[1], &[0; 3767]].concat()));
+                return Ok(prints([&[0; 280][..], &bytes.to_le_bytes(), &[0; 40], &[1], &[0; 3767]].concat()));
             }
             ("nvme", ["security-recv", ..]) => return Ok(fails(1, "Invalid Command Opcode")),
             ("nvme", ["list-ns", ..]) => return Ok(prints(r#"{"nsid_list": [{"nsid": 1}]}"#)),
@@ -259,7 +264,7 @@ impl System for FakeMachine {
     fn pause(&self, _: Duration) {}
 
     fn nominal_bytes(&self, bytes: u64) -> u64 {
-        if bytes == 0 { 0 } else { DRIVE_BYTES }
+        u64::try_from(u128::from(bytes) * u128::from(DRIVE_BYTES) / u128::from(self.volume_bytes)).unwrap_or(u64::MAX)
     }
 
     fn is_simulated(&self) -> bool {
@@ -272,6 +277,10 @@ impl System for FakeMachine {
         }
         if self.has(Fault::WornDrive) && file.ends_with(format!("sys/block/{}n1/ro", DRIVES[0])) {
             return Some(b"1".to_vec());
+        }
+        let is_small = self.has(Fault::SmallDrive) || self.has(Fault::SmallNamespace);
+        if is_small && file.ends_with(format!("sys/block/{}n1/size", DRIVES[0])) {
+            return Some((self.volume_bytes / 4 / 512).to_string().into_bytes());
         }
         self.key(file).map_or_else(|| fs::read(file).ok(), |key| self.files.get(key).cloned())
     }

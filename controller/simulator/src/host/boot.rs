@@ -35,8 +35,8 @@ use super::{
 
 /// Directory of the hosts' fake machines, beside the file with the controller's address.
 const MACHINES: &str = "fake-machines";
-/// These directories are beside it too. While one has a file with a host's name, that host fails its validation, or its wipe.
-pub const FAULT_DIRECTORIES: [&str; 2] = ["failing-validation", "failing-wipe"];
+/// These directories are beside it too. While one has a file with a host's name, that host has that fault.
+pub const FAULT_DIRECTORIES: [&str; 4] = ["failing-validation", "failing-wipe", "small-disk", "small-namespace"];
 /// Time limit for a call to the controller.
 const CALL_TIMEOUT: Duration = Duration::from_secs(5);
 /// Interval at which a host looks whether its self-test has ended.
@@ -173,6 +173,7 @@ impl BootedHost<'_> {
                     // A site that knows the disks accepts no report without them.
                     let reports_hardware = target == Some("discovery") || host.hardware.is_some();
                     let machine = self.machine(&host);
+                    machine.set_fault(self.fault(&summary));
                     let image = Image::discovery(&machine, id.clone(), reports_hardware)?;
                     self.discovered = Some(machine);
                     self.vendor.print("The discovery image is up");
@@ -189,12 +190,14 @@ impl BootedHost<'_> {
         Ok(Next::Again)
     }
 
-    /// Returns the fault that a file asks for. Each lasts only for its own work, so that the host comes as far as that.
+    /// Returns the fault that a file asks for. A failure lasts only for its own work, so that the host comes as far as that.
     fn fault(&self, host: &HostSummary) -> Option<Fault> {
-        let [validation, wipe] = FAULT_DIRECTORIES;
+        let [validation, wipe, small_disk, small_namespace] = FAULT_DIRECTORIES;
         let is_validated = host.purposes.iter().any(|purpose| purpose == "machine_validation");
-        let (directory, fault) = if is_validated { (validation, Fault::BrokenDrive) } else { (wipe, Fault::WornDrive) };
-        self.booted.controller_file.with_file_name(directory).join(&host.name).exists().then_some(fault)
+        let failure = if is_validated { (validation, Fault::BrokenDrive) } else { (wipe, Fault::WornDrive) };
+        let faults = [failure, (small_disk, Fault::SmallDrive), (small_namespace, Fault::SmallNamespace)];
+        let has_file = |directory| self.booted.controller_file.with_file_name(directory).join(&host.name).exists();
+        faults.into_iter().find(|(directory, _)| has_file(*directory)).map(|(_, fault)| fault)
     }
 
     fn machine(&self, host: &HostDetail) -> FakeMachine {

@@ -3,6 +3,7 @@
 
 mod accounts;
 mod boot;
+mod cards;
 mod config;
 mod console;
 mod described;

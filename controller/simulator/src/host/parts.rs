@@ -6,16 +6,16 @@ use serde_json::{Value, json};
 use super::vendor_bmc::VendorBmc;
 
 const ALL_CHASSIS: &str = "/redfish/v1/Chassis";
-const CHASSIS: &str = "/redfish/v1/Chassis/Tray";
+pub(super) const CHASSIS: &str = "/redfish/v1/Chassis/Tray";
 const SENSOR: &str = "/redfish/v1/Chassis/Tray/Sensors/Inlet";
 const DRIVE: &str = "/redfish/v1/Chassis/Tray/Drives/Bay1";
 const DETECTOR: &str = "/redfish/v1/Chassis/Tray/ThermalSubsystem/LeakDetection/LeakDetectors/ColdPlate";
 
-fn link(path: &str) -> Value {
+pub(super) fn link(path: &str) -> Value {
     json!({ "@odata.id": path })
 }
 
-fn status(is_bad: bool) -> Value {
+pub(super) fn status(is_bad: bool) -> Value {
     json!({ "Health": if is_bad { "Critical" } else { "OK" }, "State": "Enabled" })
 }
 
