@@ -1,6 +1,7 @@
 //! The kinds of resources.
 
 mod attachment;
+mod demand;
 mod image;
 mod partition;
 mod public_address;

@@ -8,7 +8,10 @@ use std::{
 
 use serde_json::{Map, Value as Json, json};
 
-use super::releases::is_bound;
+use super::{
+    demand::{Demand, PLACED_BY},
+    releases::is_bound,
+};
 use crate::{
     api::{Api, is_shortage},
     check::{Run, Step},
@@ -19,8 +22,6 @@ use crate::{
 /// These attributes name resources of these types.
 const NAMED: [(&str, &str); 3] =
     [("image", "rackgate_image"), ("security_group", "rackgate_security_group"), ("partition", "rackgate_partition")];
-/// These decide which hosts a server can get.
-pub(super) const PLACED_BY: [&str; 4] = ["type", "placement_group", "placement_group_size", "same"];
 /// OpenTofu plans deletions beside creations, in no order. Those that can be planned now have come after this time.
 const PLANNING_TIME: Duration = Duration::from_secs(1);
 
@@ -36,9 +37,7 @@ struct Planned {
 }
 
 struct NewServer {
-    /// Servers with the same values compete for the same hosts.
-    placement: Map<String, Json>,
-    vpc: Json,
+    demand: Demand,
     /// It is the id of the server that this one replaces.
     predecessor: Option<String>,
     /// It is a successor that gets another placement group or `same`.
@@ -147,9 +146,9 @@ impl PlannedServers {
         let planned = self.planned();
         let others = || planned.by_name.iter().filter(|(name, _)| *name != config.text("name")).map(|(_, it)| it);
         let returning = others().filter(|other| !other.moves).filter_map(|other| other.predecessor.as_ref());
-        let placement = config.body(&PLACED_BY);
-        let rivals =
-            others().filter(|other| other.placement == placement && (other.moves || other.predecessor.is_none()));
+        let demand = Demand::of(config);
+        let rivals = others()
+            .filter(|other| other.demand.has_placement_of(&demand) && (other.moves || other.predecessor.is_none()));
         check["released"] = json!(planned.released);
         // The site does not count the hosts of broken servers.
         check["broken"] = returning.chain(&planned.broken).map(String::as_str).collect();
@@ -158,10 +157,9 @@ impl PlannedServers {
     }
 
     fn has_successor_like(&self, config: &Object) -> bool {
-        self.planned()
-            .by_name
-            .values()
-            .any(|other| other.predecessor.is_some() && (other.has_type_of(config) || other.shares_vpc_with(config)))
+        let demand = Demand::of(config);
+        let is_alike = |other: &Demand| other.has_type_of(&demand) || other.shares_vpc_with(&demand);
+        self.planned().by_name.values().any(|other| other.predecessor.is_some() && is_alike(&other.demand))
     }
 
     fn creation_check(&self, step: Step<'_>, config: &Object, request: Map<String, Json>, moves: bool) -> Json {
@@ -172,20 +170,11 @@ impl PlannedServers {
             planned.released.insert(predecessor.id.clone());
             planned.broken.extend(fault.map(|_| predecessor.id.clone()));
         }
-        let placement = config.body(&PLACED_BY);
-        let of_its_type = planned.by_name.values().filter(|other| other.has_type_of(config));
-        let (beside, elsewhere): (Vec<_>, Vec<_>) = of_its_type.partition(|other| other.placement == placement);
-        let vpc = config.get("vpc").clone();
-        let check = json!({
-            "request": request,
-            "released": planned.released,
-            "broken": planned.broken,
-            "others": beside.len(),
-            "others_elsewhere": elsewhere.len(),
-            "others_in_vpc": planned.by_name.values().filter(|other| other.shares_vpc_with(config)).count(),
-            "skips_hosts": config.has_unknown(&PLACED_BY),
-        });
-        let server = NewServer { placement, vpc, predecessor: replaced, moves, accepted_check: Json::Null };
+        let mut check = json!({ "request": request, "skips_hosts": config.has_unknown(&PLACED_BY) });
+        planned.name_releases(&mut check);
+        let demand = Demand::of(config);
+        demand.count_rivals(planned.by_name.values().map(|other| &other.demand), &mut check);
+        let server = NewServer { demand, predecessor: replaced, moves, accepted_check: Json::Null };
         planned.by_name.insert(config.text("name").to_owned(), server);
         check
     }
@@ -195,18 +184,6 @@ impl Planned {
     fn name_releases(&self, check: &mut Json) {
         check["released"] = json!(self.released);
         check["broken"] = json!(self.broken);
-    }
-}
-
-impl NewServer {
-    /// A VPC can be left out only by a tenant that has one.
-    fn shares_vpc_with(&self, config: &Object) -> bool {
-        self.vpc.is_null() || config.get("vpc").is_null() || self.vpc == *config.get("vpc")
-    }
-
-    /// A type can be left out only on a site that has one.
-    fn has_type_of(&self, config: &Object) -> bool {
-        self.placement.get("type").is_none_or(|own| config.get("type").is_null() || own == config.get("type"))
     }
 }
 

@@ -10,7 +10,7 @@ use std::{
 
 use serde_json::{Value as Json, json};
 
-use super::server_check::PLACED_BY;
+use super::demand::Demand;
 use crate::{
     api::{Api, is_shortage},
     error::{Error, Result, with_causes},
@@ -26,8 +26,8 @@ pub(super) struct Successors(Mutex<Promised>);
 
 #[derive(Default)]
 struct Promised {
-    /// The map has the request of each successor, by its name.
-    requests: BTreeMap<String, Object>,
+    /// The map has what each successor asks for, by its name.
+    demands: BTreeMap<String, Demand>,
     /// The plan releases these servers, as far as its checks show.
     released: BTreeSet<String>,
     broken: BTreeSet<String>,
@@ -39,7 +39,7 @@ impl Successors {
     }
 
     pub(super) fn note_created(&self, name: &str) {
-        self.promised().requests.remove(name);
+        self.promised().demands.remove(name);
     }
 
     /// Repeats the plan's check of a successor, and counts that one for the later checks if it passes.
@@ -68,7 +68,7 @@ impl Successors {
             // The plan has made sure that the name becomes free.
             Err(refusal) if refusal.has_reason("name_taken") => Ok(()),
             Err(error) => {
-                self.promised().requests.remove(text(&planned_check["request"]["name"]));
+                self.promised().demands.remove(text(&planned_check["request"]["name"]));
                 Err(error)
             }
         }
@@ -83,21 +83,12 @@ impl Promised {
         self.broken.extend(ids("broken"));
 
         let request = Object::from(planned_check["request"].clone());
-        // A field that is left out can mean the same as any value.
-        let may_share = |other: &Object, field: &str| {
-            other.text(field).is_empty() || request.text(field).is_empty() || other.text(field) == request.text(field)
-        };
-        let of_its_type = self.requests.values().filter(|other| may_share(other, "type"));
-        let (beside, elsewhere): (Vec<_>, Vec<_>) =
-            of_its_type.partition(|other| other.body(&PLACED_BY) == request.body(&PLACED_BY));
-
+        let demand = Demand::of(&request);
         let mut check = planned_check.clone();
         check["released"] = json!(self.released);
         check["broken"] = json!(self.broken);
-        check["others"] = beside.len().into();
-        check["others_elsewhere"] = elsewhere.len().into();
-        check["others_in_vpc"] = self.requests.values().filter(|other| may_share(other, "vpc")).count().into();
-        self.requests.insert(request.text("name").to_owned(), request);
+        demand.count_rivals(self.demands.values(), &mut check);
+        self.demands.insert(request.text("name").to_owned(), demand);
         check
     }
 }
