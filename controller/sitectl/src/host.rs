@@ -260,7 +260,8 @@ pub(crate) async fn run(command: HostCommand, mut controller: Controller, format
         }
         _ => Default::default(),
     };
-    if !terms.pause.is_empty() {
+    let passes_pause = matches!(&command, Power(power) if power.passes_pause());
+    if !terms.pause.is_empty() && !passes_pause {
         terminal::warn(&terms.pause);
     }
     let site = &mut controller.site;

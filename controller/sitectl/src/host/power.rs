@@ -99,6 +99,13 @@ impl Operation {
 }
 
 impl PowerArgs {
+    /// Returns true if a paused site carries the operation out.
+    pub(super) fn passes_pause(&self) -> bool {
+        // Without a host, the operation is the first argument.
+        let operation = self.operation.or_else(|| Operation::from_str(self.host.as_deref()?, false).ok());
+        operation.is_some_and(|operation| app::power::passes_restore(operation.name(), self.options.force))
+    }
+
     pub(super) async fn run(self, controller: Controller, format: Format) -> Result<String, Failure> {
         let usage = || {
             Failure::Usage("name a host, a --rack or a --selector, and one of on, off, cycle and bmc-reset".to_owned())

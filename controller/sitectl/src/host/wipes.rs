@@ -1,6 +1,6 @@
 //! `sitectl host wipes` and `sitectl host forget-disk`.
 
-use fleet::hardware::wipe_remarks;
+use fleet::hardware::{disk_size, wipe_remarks};
 use proto::site::{ForgetDiskRequest, ListWipesRequest, Wipe, Wipes};
 
 use crate::{
@@ -58,13 +58,13 @@ impl WipesArgs {
             );
         }
         format.answer(&all, |all| {
-            let headers = ["AT", "HOST", "DISK", "RESULT", "METHOD", "SAMPLES", "TENANT", "INSTANCE", "DETAIL"];
+            let headers = ["AT", "HOST", "DISK", "RESULT", "METHOD", "SAMPLES", "TENANT", "INSTANCE", "SIZE", "DETAIL"];
             table(headers, all.wipes.iter().map(row).collect(), "no wipe records")
         })
     }
 }
 
-fn row(wipe: &Wipe) -> [String; 9] {
+fn row(wipe: &Wipe) -> [String; 10] {
     [
         clock(&wipe.at),
         wipe.host.clone(),
@@ -74,6 +74,7 @@ fn row(wipe: &Wipe) -> [String; 9] {
         if wipe.method.is_empty() { String::new() } else { wipe.verified_samples.to_string() },
         wipe.tenant.clone(),
         wipe.instance_id.clone(),
+        disk_size(wipe.size_bytes),
         wipe_remarks(wipe),
     ]
 }

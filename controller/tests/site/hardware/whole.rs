@@ -124,7 +124,7 @@ async fn operators_see_disks_and_wipes_as_text() {
     says(&daemon, "host wipes host-1", &["=<img/src=x>\\u001b[2J wiped nvme-sanitize-crypto 64", "GONE missing"]).await;
     says(&daemon, "host wipes -o csv --limit 1", &["at,host,machine_id,serial,", ",'=<img"]).await;
     sitectl(&daemon, "host forget-disk host-1 GONE --reason shredded").await;
-    says(&daemon, "host wipes --serial gone", &["GONE removed by ", ": shredded"]).await;
+    says(&daemon, "host wipes --serial gone", &["GONE removed ", " GB by ", ": shredded"]).await;
     assert!(!sitectl(&daemon, "host show host-1").await.contains("\nGONE"));
     says(&daemon, "events --host host-1", &["forgot disk GONE shredded"]).await;
 
