@@ -31,6 +31,11 @@ pub(crate) fn lost_instance(record: &HostRecord) -> Option<InstanceId> {
     fenced.filter_map(|dpu| record.observations.get(&dpu.id)?.instance).find(|served| Some(*served) != own)
 }
 
+/// Returns true if the database's instance is no longer on the host, whether or not another one has followed it.
+pub(crate) fn is_instance_gone(record: &HostRecord) -> bool {
+    has_instance_ended(record) || runs_other_instance(record)
+}
+
 /// True if the database has the host on the network of an instance, while another instance's system may run on it.
 pub(crate) fn runs_other_instance(record: &HostRecord) -> bool {
     let is_connected = record.instance.is_some() && !record.host.use_admin_network;

@@ -12,7 +12,7 @@ pub(super) async fn task_to_proto(
     use forge::forge_agent_control_response::{self as control, Action, LegacyAction};
     let (legacy, action) = match work {
         None => (LegacyAction::Noop, Action::Noop(control::Noop {})),
-        Some((_, ScoutTask::Discover)) => (LegacyAction::Discovery, Action::Discovery(control::Discovery {})),
+        Some((_, ScoutTask::Discover)) => return Ok(inventory_task()),
         Some((_, ScoutTask::Clean)) => {
             (LegacyAction::Reset, Action::Reset(control::Reset { order: Some(ops.wipe_order()) }))
         }
@@ -23,6 +23,12 @@ pub(super) async fn task_to_proto(
         }
     };
     Ok(forge::ForgeAgentControlResponse { legacy_action: legacy.into(), data: None, action: Some(action) })
+}
+
+pub(super) fn inventory_task() -> forge::ForgeAgentControlResponse {
+    use forge::forge_agent_control_response::{Action, Discovery, LegacyAction};
+    let action = Some(Action::Discovery(Discovery {}));
+    forge::ForgeAgentControlResponse { legacy_action: LegacyAction::Discovery.into(), data: None, action }
 }
 
 /// NICo's image takes it for nothing to do.

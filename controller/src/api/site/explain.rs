@@ -67,7 +67,7 @@ impl SiteService {
         }
         if rules.declares_boots()
             && let Some(boots) = &mut answer.boots
-            && let Some(target) = self.boot_by_interlock(&record)
+            && let Some(target) = self.ops.boot_by_interlock(&record)
         {
             boots.at = format!("an interlock; the rules choose {} {}", boots.target, boots.at).trim_end().to_owned();
             target.clone_into(&mut boots.target);
@@ -83,17 +83,6 @@ impl SiteService {
         let mut results = results_to_proto(&record);
         results.retain(|result| answer.arms.iter().flat_map(|arm| &arm.facts).any(|read| read.name == result.name));
         Ok(site::Explanation { results, ..answer })
-    }
-
-    /// Returns what an interlock has the host boot, in place of what its rules choose.
-    fn boot_by_interlock(&self, record: &HostRecord) -> Option<&'static str> {
-        if self.ops.boots_disk_instead(record) {
-            Some("disk")
-        } else if self.ops.is_boot_held(record) {
-            Some("nothing")
-        } else {
-            None
-        }
     }
 
     pub(super) fn host_snapshot(&self, site: &SiteCache, host: &str) -> Result<site::HostSnapshot, OpError> {

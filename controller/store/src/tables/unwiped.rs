@@ -108,7 +108,7 @@ impl Marks {
 }
 
 /// A deleted host that was not wiped or whose BMC was not found clean, with the marks that have not come back.
-struct UnwipedHost {
+struct DistrustedHost {
     note: String,
     marks: Marks,
 }
@@ -141,12 +141,12 @@ impl Tx {
 
     /// Makes a wipe due for each of these hosts whose description has a mark of an unwiped one.
     pub(super) async fn inherit_wipes(&mut self, hosts: &[&NewHost], now: Timestamp) -> Result<()> {
-        let mut unwiped = self.unwiped_hosts().await?;
-        if unwiped.is_empty() {
+        let mut distrusted = self.distrusted_hosts().await?;
+        if distrusted.is_empty() {
             return Ok(());
         }
         for host in hosts {
-            self.inherit_wipe(&mut unwiped, &host.id, &Marks::of_description(host), now).await?;
+            self.inherit_wipe(&mut distrusted, &host.id, &Marks::of_description(host), now).await?;
         }
         Ok(())
     }
@@ -160,18 +160,18 @@ impl Tx {
     ) -> Result<()> {
         let mut shown = Marks::default();
         shown.add_inventory(summary);
-        let mut unwiped = self.unwiped_hosts().await?;
-        self.inherit_wipe(&mut unwiped, host, &shown, now).await
+        let mut distrusted = self.distrusted_hosts().await?;
+        self.inherit_wipe(&mut distrusted, host, &shown, now).await
     }
 
     async fn inherit_wipe(
         &mut self,
-        unwiped: &mut [UnwipedHost],
+        distrusted: &mut [DistrustedHost],
         host: &MachineId,
         shown: &Marks,
         now: Timestamp,
     ) -> Result<()> {
-        for former in unwiped {
+        for former in distrusted {
             if former.marks.0.is_disjoint(&shown.0) {
                 continue;
             }
@@ -186,7 +186,7 @@ impl Tx {
         Ok(())
     }
 
-    async fn unwiped_hosts(&mut self) -> Result<Vec<UnwipedHost>> {
+    async fn distrusted_hosts(&mut self) -> Result<Vec<DistrustedHost>> {
         let rows = sqlx::query(
             "SELECT name, value FROM site_notes WHERE (name LIKE $1 OR name LIKE $2) AND value <> '' ORDER BY name",
         )
@@ -196,7 +196,7 @@ impl Tx {
         .await
         .map_err(failed(DOING))?;
         let read =
-            |row: Row<'_>| Ok(UnwipedHost { note: row.text("name")?, marks: Marks::from_note(&row.text("value")?) });
+            |row: Row<'_>| Ok(DistrustedHost { note: row.text("name")?, marks: Marks::from_note(&row.text("value")?) });
         rows.iter().map(|row| read(Row(row))).collect()
     }
 

@@ -260,6 +260,26 @@ async fn a_host_that_its_tenant_may_have_got_boots_its_disk_during_the_pause_and
 }
 
 #[tokio::test]
+async fn a_paused_site_takes_one_new_inventory_of_each_host_that_waits_in_its_image() {
+    use forge::{forge_agent_control_response::LegacyAction, forge_server::Forge as _};
+    let report = async |site: &ManagedSite| {
+        let inventory = simulator::inventory_report(&(&host(1)).into(), "", "02:00:5e:00:00:01");
+        site.forge.discover_machine(Request::new(inventory)).await.unwrap();
+    };
+    let task = async |site: &ManagedSite| {
+        let asking = forge::ForgeAgentControlRequest { machine_id: Some((&host(1)).into()) };
+        site.forge.forge_agent_control(Request::new(asking)).await.unwrap().get_ref().legacy_action()
+    };
+    let site = ManagedSite::start(1, "Ready").await;
+    report(&site).await;
+    assert_eq!(task(&site).await, LegacyAction::Noop);
+    let site = restored(site).await;
+    assert_eq!([task(&site).await, task(&site).await], [LegacyAction::Discovery; 2]);
+    report(&site).await;
+    assert_eq!(task(&site).await, LegacyAction::Noop);
+}
+
+#[tokio::test]
 async fn a_host_whose_dpu_serves_a_lost_instance_boots_its_disk() {
     let site = restored(ManagedSite::start(1, "Ready").await).await;
     site.report(serving(1, 9)).await.unwrap();
@@ -339,7 +359,11 @@ async fn an_instance_that_has_ended_since_the_backup_is_named_and_does_not_come_
     resume(&site, true).await;
     let operator = app::ops::Caller::new(app::ops::Role::Operator, None);
     let ops = site.app.operations();
-    assert!(ops.is_boot_held(&site.record(1).await), "its disk would run on the admin network");
+    assert_eq!(
+        ops.boot_by_interlock(&site.record(1).await),
+        Some("nothing"),
+        "its disk would run on the admin network"
+    );
     assert!(ops.return_host(&operator, "host-1").await.unwrap_err().to_string().contains("can only be deleted"));
     let shown = site.instance(&ended).await;
     assert!(shown.status.unwrap().tenant.unwrap().state_details.contains("can only be deleted"));

@@ -22,6 +22,7 @@ use types::{
 use crate::{
     boot::BootScript,
     findings::SILENT_SYSTEM,
+    interlocks::is_instance_gone,
     ops::{
         caller::{Caller, Permission},
         context::Operations,
@@ -147,8 +148,8 @@ impl Operations {
         record: &HostRecord,
         script: BootScript,
     ) -> Result<String, OpError> {
-        // Nothing else shows that such a system is up.
-        if script.target == Some(BootTarget::Disk) && is_silent_system(record) {
+        // Nothing else shows that such a system is up. After a restore, the disk may have a later instance's.
+        if script.target == Some(BootTarget::Disk) && is_silent_system(record) && !is_instance_gone(record) {
             self.note_first_call_home(caller, record).await?;
         }
         if script.target != Some(BootTarget::Installer) {

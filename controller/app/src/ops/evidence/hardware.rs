@@ -42,7 +42,7 @@ impl Operations {
             return tx.confirm().await;
         }
         // Whatever runs there is the tenant's.
-        if record.instance.is_some() && !record.host.use_admin_network {
+        if is_on_tenant_network(&record) {
             let name = &record.host.name;
             return Err(OpError::FailedPrecondition(format!(
                 "{name} is on a tenant's network: its inventory is not taken"
@@ -81,6 +81,15 @@ impl Operations {
             tx.inherit_wipe_by_inventory(id, &HardwareSummary::of(&hardware), now).await?;
         }
         tx.commit().await
+    }
+
+    /// Returns true if a paused site wants a new inventory from a machine's image. Parts may have been changed or mixed up
+    /// since the backup, and the image has reported that to a database which is lost.
+    #[must_use]
+    pub fn is_inventory_due(&self, id: &MachineId) -> bool {
+        let Some(restored_at) = self.store.paused_since() else { return false };
+        let Some(record) = self.cached_now().and_then(|site| site.host(id)) else { return false };
+        !is_on_tenant_network(&record) && HardwareSummary::FINDING.of(&record).is_some_and(|last| last.at < restored_at)
     }
 
     /// A host's hardware as operators see it; `None` if it has reported none.
@@ -151,4 +160,8 @@ pub(super) fn check_known_disks(disks: &KnownDisks) -> Result<(), OpError> {
         return Err(invalid("disks", format_args!("more than {MAX_COMPONENTS} known disks would be missing")));
     }
     Ok(())
+}
+
+fn is_on_tenant_network(record: &HostRecord) -> bool {
+    record.instance.is_some() && !record.host.use_admin_network
 }

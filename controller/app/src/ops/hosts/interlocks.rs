@@ -20,7 +20,7 @@ use crate::{
     bmc_identity,
     interlocks::{
         Circumstances, Custody, Doubt, Held, Hold, Intent, Interlock, OperatorPass, Possession, RETURN, Retirement,
-        Stage, check, has_instance_ended, has_reported_since, lost_hand_over, lost_instance, runs_other_instance,
+        Stage, check, has_instance_ended, has_reported_since, is_instance_gone, lost_hand_over, lost_instance,
         unknown_tenant_risk,
     },
     ops::{
@@ -266,8 +266,7 @@ impl Operations {
         let fresh_after = self.store.paused_since().map(|since| self.store.reports_are_fresh_after().unwrap_or(since));
         fresh_after.is_some_and(|after| !has_reported_since(record, after))
             || self.may_have_unknown_tenant(record)
-            || has_instance_ended(record)
-            || runs_other_instance(record)
+            || is_instance_gone(record)
     }
 
     /// Refuses to trust the backup about a host that leaks. An operator may have turned it off for that since, and its
@@ -288,14 +287,18 @@ impl Operations {
     /// Whether the host boots its disk although its rules choose something else, or nothing.
     #[must_use]
     pub fn boots_disk_instead(&self, record: &HostRecord) -> bool {
-        self.permitted_boot(record) == Ok(Some(BootTarget::Disk))
-            && self.queries.boots(record).is_none_or(|choice| choice.target != BootTarget::Disk)
+        self.boot_by_interlock(record) == Some("disk")
     }
 
-    /// Returns true if the host boots nothing, because an interlock holds what its rules choose.
+    /// Returns `disk` or `nothing` if an interlock has the host boot that, in place of what its rules choose.
     #[must_use]
-    pub fn is_boot_held(&self, record: &HostRecord) -> bool {
-        self.queries.boots(record).is_some() && !matches!(self.permitted_boot(record), Ok(Some(_)))
+    pub fn boot_by_interlock(&self, record: &HostRecord) -> Option<&'static str> {
+        let chosen = self.queries.boots(record).map(|choice| choice.target);
+        match self.permitted_boot(record).ok().flatten() {
+            Some(BootTarget::Disk) if chosen != Some(BootTarget::Disk) => Some("disk"),
+            None if chosen.is_some() => Some("nothing"),
+            _ => None,
+        }
     }
 
     /// Returns what a host boots. After a restore, its DPUs know better than the rules whose system is on its disk.

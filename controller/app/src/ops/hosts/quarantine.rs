@@ -6,8 +6,7 @@ use types::Timestamp;
 
 use crate::{
     interlocks::{
-        FENCED_QUARANTINE, OTHER_INSTANCE, has_instance_ended, lost_hand_over, runs_other_instance, tenant_system,
-        unknown_tenant_risk,
+        FENCED_QUARANTINE, OTHER_INSTANCE, is_instance_gone, lost_hand_over, tenant_system, unknown_tenant_risk,
     },
     ops::{
         caller::{Caller, Permission},
@@ -99,7 +98,7 @@ async fn begin_quarantine(
         use_admin_network = false;
     }
     // DPUs that got an ended instance would pass for its DPUs, also after another restore.
-    let has_ended = runs_other_instance(record) || has_instance_ended(record);
+    let has_ended = is_instance_gone(record);
     if has_ended {
         tx.put_finding(&host.id, &OTHER_INSTANCE.finding(&true, now)).await?;
         use_admin_network = true;

@@ -2,14 +2,11 @@
 
 use fleet::HostRecord;
 
-use crate::{
-    interlocks::{has_instance_ended, runs_other_instance},
-    ops::error::OpError,
-};
+use crate::{interlocks::is_instance_gone, ops::error::OpError};
 
 /// Says that the host's instance has ended, if it has. `subject` names it.
 pub(super) fn why_ended(record: &HostRecord, subject: &str) -> Option<String> {
-    if !has_instance_ended(record) && !runs_other_instance(record) {
+    if !is_instance_gone(record) {
         return None;
     }
     Some(format!("{subject} had ended before the site was restored from a backup, so it can only be deleted"))

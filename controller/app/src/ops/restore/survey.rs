@@ -12,7 +12,7 @@ use super::holdings::differs_only_by_rollouts;
 use crate::{
     facts::awaits_call_home,
     infiniband::{LackingKeys, cuts_by_resume, lacking_keys},
-    interlocks::{has_instance_ended, has_reported_since, lost_hand_over, lost_instance, runs_other_instance},
+    interlocks::{has_instance_ended, has_reported_since, is_instance_gone, lost_hand_over, lost_instance},
     ops::context::Operations,
     power,
 };
@@ -249,7 +249,7 @@ impl Operations {
             None => format!("gives {host} the configuration that the backup has"),
         };
         let has_unknown_data = record.host.use_admin_network && self.may_have_unknown_data(record, dpu, held);
-        if has_unknown_data || has_instance_ended(record) || runs_other_instance(record) {
+        if has_unknown_data || is_instance_gone(record) {
             effect += &format!(", and has {host} ERASED");
         }
         format!("`dpu accept {}` {effect}", dpu.name)
@@ -267,7 +267,7 @@ fn instance_steps(record: &HostRecord, rules: &RuleSet) -> Vec<String> {
     let Some(instance) = record.instance.as_ref().filter(|instance| instance.deletion_requested_at.is_none()) else {
         return steps;
     };
-    if has_instance_ended(record) || runs_other_instance(record) {
+    if is_instance_gone(record) {
         let unless = if lost_instance(record).is_some() { ", unless you adopt its successor" } else { "" };
         return vec![format!(
             "instance {} of {} has ended since the backup: run `sitectl instance delete {}` before you accept a DPU of \

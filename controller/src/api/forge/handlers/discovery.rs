@@ -7,7 +7,7 @@ use super::convert::{ForgeResult, parse_machine, respond};
 use crate::api::{
     call::{Callers as _, forge_status},
     forge::{
-        scout::{supernic_task, task_to_proto},
+        scout::{inventory_task, supernic_task, task_to_proto},
         service::ForgeService,
     },
 };
@@ -19,6 +19,9 @@ pub(super) async fn forge_agent_control(
     let (caller, request) = service.split(request);
     let id = parse_machine("machine_id", request.machine_id.as_ref())?;
     let work = service.ops.take_image_task(&caller, &id).await.map_err(forge_status)?;
+    if work.is_none() && service.ops.is_inventory_due(&id) {
+        return respond(Ok(inventory_task()));
+    }
     if work.is_none()
         && let Some(id) = service.ops.supernic_task(&id).await.map_err(forge_status)?
     {

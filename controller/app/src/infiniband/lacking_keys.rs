@@ -1,0 +1,123 @@
+//! Finds the ports that lack a key which a restored database gives them. It does no I/O.
+
+use std::collections::{BTreeSet, HashMap};
+
+use fleet::{
+    SiteCache,
+    infiniband::{Port, Standing},
+};
+use proto::{MachineId, fabric::FabricStatus};
+use types::infiniband::{Guid, PKey};
+
+use super::cuts::keys_by_port;
+
+/// The keys that the restored database gives to ports which lack them today.
+#[derive(Default)]
+pub(crate) struct LackingKeys {
+    /// There is a sentence for each instance that would get back into a partition.
+    pub(crate) openings: BTreeSet<String>,
+    pub(crate) doubts: Vec<LostDoubt>,
+    /// The adapters of these ports may have changed places with those.
+    pub(crate) partners: Vec<(MachineId, Vec<Guid>)>,
+}
+
+/// A port that lacks a key which other ports of its host still have. It may have been in doubt since the backup.
+pub(crate) struct LostDoubt {
+    pub(crate) host: MachineId,
+    pub(crate) host_name: String,
+    pub(crate) guid: Guid,
+    pub(crate) key: PKey,
+    pub(crate) port_name: String,
+}
+
+pub(crate) fn lacking_keys(site: &SiteCache, switches: &rules::Site, report: &FabricStatus) -> LackingKeys {
+    let mut lacking = LackingKeys::default();
+    let Some(settings) = &switches.fabric else { return lacking };
+    let keys_by_port = keys_by_port(report, settings.pool);
+    let has_key = |guid: &Guid, key: PKey| keys_by_port.get(&guid.number()).is_some_and(|keys| keys.contains(&key));
+    for record in site.after("") {
+        // A quarantined host joins no partition, and neither does a released one.
+        let instance = record.instance.as_ref().filter(|instance| instance.deletion_requested_at.is_none());
+        let Some((instance, standing)) = instance.zip(Standing::of(&record, switches)) else { continue };
+        if standing.is_cut_off {
+            continue;
+        }
+        let host = &record.host;
+        for port in standing.stored.ports.iter().filter(|port| !port.place.is_in_doubt()) {
+            let asked = standing.asked.get(&port.guid).and_then(|id| site.partitions.get(&id.to_string()).pop());
+            let Some(partition) = asked.filter(|partition| !has_key(&port.guid, partition.pkey)) else { continue };
+            if standing.asked.keys().any(|sibling| has_key(sibling, partition.pkey)) {
+                lacking.doubts.push(LostDoubt {
+                    host: host.id.clone(),
+                    host_name: host.name.clone(),
+                    guid: port.guid,
+                    key: partition.pkey,
+                    port_name: port.name(),
+                });
+            } else {
+                lacking.openings.insert(types::one_line(&format!(
+                    "`resume --force` OPENS for instance {} of {}: the InfiniBand partition `{}`, unless you run \
+                     `sitectl instance update --ib none` for it. Do that also if the adapters of {} may have been mixed up \
+                     since the backup",
+                    instance.id_and_name(),
+                    instance.tenant,
+                    partition.metadata.name,
+                    host.name
+                )));
+            }
+        }
+    }
+    // An adapter that has left the fabric was replaced, and not mixed up.
+    let is_on_fabric = |doubt: &&LostDoubt| report.cables.iter().any(|cable| cable.guid == doubt.guid.number());
+    let lost_keys = BTreeSet::from_iter(lacking.doubts.iter().filter(is_on_fabric).map(|doubt| doubt.key));
+    if !lost_keys.is_empty() {
+        lacking.partners = possible_partners(site, switches, &keys_by_port, &lost_keys);
+    }
+    lacking
+}
+
+/// Returns the ports that have no key, or one of the `lost_keys` without asking for it. Any other port would have lost its
+/// own key in a mix-up.
+fn possible_partners(
+    site: &SiteCache,
+    switches: &rules::Site,
+    keys_by_port: &HashMap<u64, Vec<PKey>>,
+    lost_keys: &BTreeSet<PKey>,
+) -> Vec<(MachineId, Vec<Guid>)> {
+    let mut partners = Vec::new();
+    for record in site.after("") {
+        let Some(standing) = Standing::of(&record, switches) else { continue };
+        // A host whose DPU is fenced may have that key for an instance that is yet to be adopted.
+        let may_lose_key = record.fenced_dpu().is_none();
+        let is_possible = |port: &&Port| match keys_by_port.get(&port.guid.number()) {
+            _ if standing.asked.contains_key(&port.guid) || !standing.is_cabled(port) => false,
+            None => true,
+            Some(keys) => may_lose_key && keys.iter().any(|key| lost_keys.contains(key)),
+        };
+        let guids = Vec::from_iter(standing.stored.ports.iter().filter(is_possible).map(|port| port.guid));
+        if !guids.is_empty() {
+            partners.push((record.host.id.clone(), guids));
+        }
+    }
+    partners
+}
+
+impl LackingKeys {
+    /// Tells the operator what to do about the doubts.
+    pub(crate) fn next_steps(&self) -> Vec<String> {
+        let mut steps = Vec::new();
+        for LostDoubt { host_name, port_name, .. } in &self.doubts {
+            steps.push(format!(
+                "the InfiniBand port {port_name} of {host_name} has lost its key since the backup, so the resume puts it in \
+                 doubt. Look at its label, and then tell the site with `sitectl host accept-parts {host_name}`"
+            ));
+        }
+        if !self.partners.is_empty() {
+            steps.push(format!(
+                "until then, {} hosts whose adapters may have been mixed up with it get no tenant and no InfiniBand key",
+                self.partners.len()
+            ));
+        }
+        steps
+    }
+}
