@@ -75,6 +75,8 @@ struct Seen {
     successor_without_vpc: Option<String>,
     /// The site would refuse a step on which a successor may depend, for this reason.
     refusal: Option<String>,
+    /// OpenTofu has begun to apply. It plans each creation once more, but tells of no deletion.
+    is_applying: bool,
 }
 
 impl Seen {
@@ -138,6 +140,14 @@ impl Seen {
 impl Run {
     fn seen(&self) -> MutexGuard<'_, Seen> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(crate) fn note_applying(&self) {
+        self.seen().is_applying = true;
+    }
+
+    pub(crate) fn is_applying(&self) -> bool {
+        self.seen().is_applying
     }
 
     pub(crate) fn note_refreshed(&self, type_name: &'static str, resource: Predecessor) {

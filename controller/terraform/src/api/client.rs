@@ -127,8 +127,20 @@ impl Api {
         kind: &str,
         compose: impl Fn() -> (Json, Json),
     ) -> Result<Object> {
+        self.post_when_admitted(path, kind, compose, || async { Ok(()) }).await
+    }
+
+    /// Works like [`Self::post_when_possible`], but `admit` can refuse each try. What it returns is held during that try.
+    pub(crate) async fn post_when_admitted<Admission, F: Future<Output = Result<Admission>>>(
+        &self,
+        path: &str,
+        kind: &str,
+        compose: impl Fn() -> (Json, Json),
+        admit: impl Fn() -> F,
+    ) -> Result<Object> {
         let mut wait = self.wait();
         loop {
+            let admission = admit().await?;
             let (body, request) = compose();
             let post = self.request(Method::POST, &[path])?.header("Idempotency-Key", Uuid::new_v4().to_string());
             let refusal = match self.send_while(post.json(&body), |error| is_transient(error) && !is_busy(error)).await
@@ -136,6 +148,7 @@ impl Api {
                 Err(refusal) if is_shortage(&refusal) || is_busy(&refusal) => refusal,
                 decided => return decided.map(|answer| answer.body),
             };
+            drop(admission);
             self.check(kind, request).await?;
             wait.pause(refusal.to_string()).await?;
         }
@@ -190,8 +203,17 @@ impl Api {
     async fn send_check(&self, request: RequestBuilder) -> Result<Option<String>> {
         match self.send_while(request, |error| is_transient(error) && !is_busy(error)).await {
             Err(error) if is_busy(&error) => Ok(Some(format!("the site cannot check this request now: {error}"))),
+            Err(Error::Refused { status: StatusCode::FORBIDDEN, .. }) if self.only_reads().await => {
+                Ok(Some("this token only reads, so the site has not checked this change".to_owned()))
+            }
             decided => decided.map(|answer| answer.warning),
         }
+    }
+
+    /// Returns true if the token may ask for no check at all. Any other learns that an empty check lacks its request.
+    async fn only_reads(&self) -> bool {
+        let Ok(empty) = self.request(Method::POST, &["request-checks"]) else { return false };
+        matches!(self.send(empty.json(&json!({}))).await, Err(Error::Refused { status: StatusCode::FORBIDDEN, .. }))
     }
 
     fn request(&self, method: Method, path: &[&str]) -> Result<RequestBuilder> {

@@ -176,6 +176,7 @@ impl Service {
     }
 
     async fn apply(&self, request: ChangeRequest) -> Result<ApplyResponse> {
+        self.run.note_applying();
         let prior = decode(request.prior)?;
         let planned = decode(request.planned)?;
         let attempt = match (&prior, &planned) {

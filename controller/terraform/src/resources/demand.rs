@@ -18,6 +18,13 @@ impl Demand {
         Self { placement: server.body(&PLACED_BY), vpc: server.get("vpc").clone() }
     }
 
+    /// Returns the attributes from which [`Self::of`] makes this again.
+    pub(super) fn attributes(&self) -> Map<String, Json> {
+        let mut attributes = self.placement.clone();
+        attributes.insert("vpc".to_owned(), self.vpc.clone());
+        attributes
+    }
+
     pub(super) fn has_placement_of(&self, other: &Self) -> bool {
         self.placement == other.placement
     }

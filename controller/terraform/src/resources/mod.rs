@@ -10,6 +10,7 @@ mod security_group;
 mod server;
 mod server_check;
 mod server_plan;
+mod shortage;
 mod ssh_key;
 mod successors;
 mod vpc;

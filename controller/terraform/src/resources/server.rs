@@ -13,6 +13,7 @@ use super::{
     releases::Releases,
     server_check::PlannedServers,
     server_plan::{self, DIGEST_PREFIX, SCHEMA},
+    shortage::with_way_out,
     successors::Successors,
 };
 use crate::{
@@ -50,7 +51,8 @@ impl Server {
         self.releases().has_any_within(QUIET_TIME)
     }
 
-    /// OpenTofu creates a resource while it deletes others. So a shortage counts only if no release follows it.
+    /// OpenTofu creates a resource while it deletes others. So a shortage counts only if no release follows it, and
+    /// if it is still there after a pause: a host that has just been wiped can be withheld for a moment.
     async fn create_after_releases(&self, api: &Api, planned: &Object) -> Result<Object> {
         let request = creation(planned);
         let compose = || {
@@ -61,19 +63,30 @@ impl Server {
             let check = json!({"request": body});
             (body.into(), check)
         };
+        let whole_request = Json::from(request.clone());
+        let leave_room = || self.successors.leave_room(api, &whole_request);
         let mut wait = api.wait();
+        let mut was_short = false;
         loop {
             while self.has_just_released() {
                 wait.pause("other servers are being released".to_owned()).await?;
             }
             let began = Instant::now();
-            let answer = api.post_when_possible(PATH, "servers", compose).await;
-            let Some(shortage) = answer.as_ref().err().filter(|refusal| is_shortage(refusal)) else { return answer };
+            let answer = api.post_when_admitted(PATH, "servers", compose, leave_room).await;
+            let shortage = match answer {
+                Err(refusal) if is_shortage(&refusal) => refusal,
+                decided => return decided,
+            };
             wait.lengthen_next_pause(QUIET_TIME);
             wait.pause(shortage.to_string()).await?;
-            if !self.releases().has_any_within(began.elapsed()) {
-                return answer;
+            let is_quiet = !self.releases().has_any_within(began.elapsed());
+            if is_quiet && was_short {
+                return Err(with_way_out(
+                    shortage,
+                    &format!("The site has no room for `{}` now.", planned.text("name")),
+                ));
             }
+            was_short = is_quiet;
         }
     }
 }
@@ -116,14 +129,16 @@ impl Resource for Server {
 
     fn describe_successor(&self, config: &Object) -> Json {
         let mut successor = config.body(&["name", "placement_group", "same"]);
-        successor.insert("check".to_owned(), self.planned.accepted_check(config.text("name")));
+        let (check, others) = self.planned.accepted_check(config.text("name"));
+        successor.insert("check".to_owned(), check);
+        successor.insert("others".to_owned(), others);
         successor.into()
     }
 
     async fn admit_successor(&self, api: &Api, id: &str, successor: Object) -> Result<()> {
         // A successor whose name is not known yet has no check.
         if successor.get("check").is_object() {
-            self.successors.admit(api, successor.get("check")).await?;
+            self.successors.admit(api, id, successor.get("check"), successor.get("others")).await?;
         }
         self.releases().note_successor(id, successor);
         Ok(())

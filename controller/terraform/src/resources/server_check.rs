@@ -11,6 +11,7 @@ use serde_json::{Map, Value as Json, json};
 use super::{
     demand::{Demand, PLACED_BY},
     releases::is_bound,
+    shortage::{explained, lacks_hosts},
 };
 use crate::{
     api::{Api, is_shortage},
@@ -59,9 +60,20 @@ impl PlannedServers {
         self.planned().by_name.remove(name);
     }
 
-    /// Returns the check that the site has accepted for a new server, or null.
-    pub(super) fn accepted_check(&self, name: &str) -> Json {
-        self.planned().by_name.get(name).map(|server| server.accepted_check.clone()).unwrap_or_default()
+    /// Returns the check that the site has accepted for a new server, or null, and the successors planned so far. The check
+    /// has the releases of the same moment, so that each successor goes with its predecessor.
+    pub(super) fn accepted_check(&self, name: &str) -> (Json, Json) {
+        let planned = self.planned();
+        let Some(server) = planned.by_name.get(name) else { return Default::default() };
+        let mut check = server.accepted_check.clone();
+        planned.name_releases(&mut check);
+        let mut successors = Vec::new();
+        for (name, other) in planned.by_name.iter().filter(|(_, other)| other.predecessor.is_some()) {
+            let mut attributes = other.demand.attributes();
+            attributes.insert("name".to_owned(), name.as_str().into());
+            successors.push(attributes);
+        }
+        (check, successors.into())
     }
 
     /// Checks a step, and counts it for the later ones. `request` would create the server of `config`.
@@ -74,8 +86,13 @@ impl PlannedServers {
         request: Map<String, Json>,
     ) -> Result<Option<String>> {
         if matches!(step, Step::Replacement { .. }) {
-            check_is_placed(config)?;
             note_needs(run, config)?;
+            check_is_known(config)?;
+        }
+        // The creation itself follows at once, and knows more of the apply's deletions than this check.
+        let is_being_applied = || matches!(step, Step::Creation) && run.is_applying();
+        if is_being_applied() {
+            return Ok(None);
         }
         let moves = match step {
             Step::Replacement { predecessor, .. } => moves_from(api, &predecessor.id, config).await?,
@@ -96,9 +113,10 @@ impl PlannedServers {
             server.accepted_check = check.clone();
         }
         if moves && answer.is_ok() {
-            self.check_move(api, config, check).await?;
+            self.check_move(api, config, check.clone()).await?;
         }
-        match answer {
+        match answer.map_err(|refusal| explained(refusal, &check)) {
+            Err(refusal) if is_shortage(&refusal) && is_being_applied() => Ok(None),
             // Which of the new servers get what there is, only the apply would show.
             Err(refusal)
                 if is_shortage(&refusal) && matches!(step, Step::Creation) && self.has_successor_like(config) =>
@@ -111,7 +129,10 @@ impl PlannedServers {
             Err(refusal)
                 if (is_shortage(&refusal) || refusal.has_reason("unknown_name")) && matches!(step, Step::Creation) =>
             {
-                run.judge_beside_successors(&format!("the server `{}`", config.text("name")), Err(refusal))
+                match run.judge_beside_successors(&format!("the server `{}`", config.text("name")), Err(refusal)) {
+                    Err(refusal) if lacks_hosts(&refusal) => Err(Error::Contradiction(refusal.to_string())),
+                    answer => answer,
+                }
             }
             answer => answer,
         }
@@ -212,12 +233,13 @@ async fn ask(api: &Api, run: &Run, config: &Object, check: Json) -> Result<Optio
     api.check("servers", check).await
 }
 
-/// Refuses a successor of which the site cannot tell whether it has a host for it.
-fn check_is_placed(config: &Object) -> Result<()> {
-    match PLACED_BY.into_iter().find(|attribute| config.is_unknown(attribute)) {
+/// Refuses a successor of which the site cannot tell whether it has a host for it, and all that it names.
+fn check_is_known(config: &Object) -> Result<()> {
+    let names = NAMED.into_iter().map(|(attribute, _)| attribute).chain(["vpc", "ssh_keys"]);
+    match PLACED_BY.into_iter().chain(names).find(|attribute| config.is_unknown(attribute)) {
         Some(attribute) => Err(Error::invalid(
             attribute,
-            "is not known yet, so the site may have no host for the successor: apply what it refers to first, with `-target`",
+            "is not known yet, so the site may refuse the successor: apply what it refers to first, with `-target`",
         )),
         None => Ok(()),
     }
