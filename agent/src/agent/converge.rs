@@ -17,6 +17,7 @@ use crate::{
     },
     desired::Target,
     hbn::{applied_revision, is_nvue_away},
+    health::are_sessions_checked,
     state::{AppliedDir, Digest, FailedTrials, Marker, Note},
 };
 
@@ -50,19 +51,32 @@ impl Agent {
     }
 
     /// A change that comes with a quarantine could cut the DPU off, too. So the host is isolated first, and then the change
-    /// has its trial. If the isolation fails, the quarantine is applied without one.
+    /// has its trial. If the isolation fails, there is a trial only if the representors keep the host cut off.
     async fn isolate_before_trial(&mut self, is_controller_reachable: bool) {
         if self.settings.hbn.confirm.is_zero() || self.dpu.verified_marker().is_some_and(Marker::cuts_off_host) {
             return;
         }
-        let Some(isolation) = self.dpu.marker().and_then(|marker| self.desired.isolation_before_trial(marker)) else {
+        if !self.desired.quarantine_brings_change(self.dpu.marker()) {
             return;
-        };
-        tracing::info!("the quarantine comes with another change, so the host is isolated before that has its trial");
-        match self.apply_in_any_form(isolation, is_controller_reachable).await {
-            Ok(_) => await_sessions(&self.settings).await,
-            Err(fault) => tracing::warn!("the host cannot be isolated: {}", self.desired.redacted(&fault.reason)),
         }
+        let Some(isolation) = self.desired.isolation_as_tried() else { return };
+        tracing::info!("the quarantine comes with another change, so the host is isolated before that has its trial");
+        // The second attempt finds out whether an apply with an unclear result has worked.
+        for _ in 0..2 {
+            match self.apply_in_any_form(isolation.clone(), is_controller_reachable).await {
+                Ok(_) => return await_sessions(&self.settings).await,
+                Err(fault) => tracing::warn!("the host cannot be isolated: {}", self.desired.redacted(&fault.reason)),
+            }
+        }
+    }
+
+    /// Without a marker, no isolation can follow a failed trial, and NVUE would stay open. That is worth it only for a DPU
+    /// which would otherwise lose its controller.
+    fn is_held_down_for_trial(&self) -> bool {
+        self.representors.are_down()
+            && (self.dpu.marker().is_some() || self.settings.rpc.vrf.is_none())
+            && !self.settings.hbn.confirm.is_zero()
+            && self.desired.quarantine_brings_change(self.dpu.marker())
     }
 
     /// An attempt that fails brings the last good configuration back by itself. Only a public address that the controller
@@ -125,9 +139,6 @@ impl Agent {
             Err(fault) => fault,
         };
         let mut reason = self.desired.redacted(&fault.reason);
-        if fault.cause == Cause::FailedTrial && target.cuts_off_host() {
-            reason += "; the host stays cut off";
-        }
         match fault.cause {
             Cause::FailedTrial => FailedTrials::note(target.change(), reason.clone(), &self.applied),
             // Its next trial compares with the sessions of the configuration that is back.
@@ -195,7 +206,8 @@ impl Agent {
     /// Why a target is not even tried.
     fn why_not(&self, target: &Target) -> Option<String> {
         let marker = self.dpu.marker();
-        let can_undo = former_state(&self.dpu, &self.drift, &self.applied).can_undo(target);
+        let can_undo =
+            former_state(&self.dpu, &self.drift, &self.applied, self.is_held_down_for_trial()).can_undo(target);
         if !can_undo || marker.is_some_and(|marker| marker.nvue == target.nvue) {
             return None;
         }
@@ -236,9 +248,14 @@ impl Agent {
     /// Returns what has to work again after a change. Sessions that the same change has cut before must not be left out.
     async fn baseline_for(&self, target: &Target, is_controller_reachable: bool) -> Baseline {
         let is_verified = self.dpu.is_verified();
-        let risks_sessions = !is_verified && self.dpu.marker().is_some_and(|marker| marker.underlay != target.underlay);
         let may_run_already = !is_verified && self.applied.notes(Note::Applying);
         let sessions = sessions_to_keep(&self.settings, &self.applied, may_run_already).await;
+        // An isolation has no EVPN session to compare with, so another underlay has to bring one up.
+        let is_isolated = self.dpu.marker().is_some_and(|marker| marker.versions.is_none());
+        if is_isolated && self.desired.has_untried_underlay() && are_sessions_checked(&self.settings).await {
+            return Baseline::after_isolation(&self.settings, sessions, is_controller_reachable);
+        }
+        let risks_sessions = !is_verified && self.dpu.marker().is_some_and(|marker| marker.underlay != target.underlay);
         Baseline::new(&self.settings, sessions, is_controller_reachable, risks_sessions)
     }
 
@@ -254,7 +271,7 @@ impl Agent {
         }
         let (plan, began) = (self.plan_for(target), system_now());
         tracing::debug!(?plan, nvue = target.nvue.short(), "applying");
-        let before = former_state(&self.dpu, &self.drift, &self.applied);
+        let before = former_state(&self.dpu, &self.drift, &self.applied, self.is_held_down_for_trial());
         let is_on_trial = plan.replaces_nvue() && before.can_undo(target) && !self.settings.hbn.confirm.is_zero();
         let baseline =
             if is_on_trial { self.baseline_for(target, is_controller_reachable).await } else { Baseline::default() };
@@ -266,7 +283,7 @@ impl Agent {
         let mut done = apply(plan, target, &before, settings, prove).await;
         if let Err(fault) = &mut done
             && fault.cause == Cause::FailedTrial
-            && baseline.needs_sessions
+            && baseline.may_blame_switches
         {
             fault.cause = Cause::NoSessions;
         }
@@ -308,8 +325,14 @@ impl Agent {
     }
 }
 
-fn former_state<'a>(dpu: &'a Dpu, drift: &DriftWatch, applied: &'a AppliedDir) -> FormerState<'a> {
-    FormerState { marker: dpu.marker(), verified: dpu.is_verified(), lists_revisions: drift.known().is_some(), applied }
+fn former_state<'a>(
+    dpu: &'a Dpu,
+    drift: &DriftWatch,
+    applied: &'a AppliedDir,
+    is_held_down_for_trial: bool,
+) -> FormerState<'a> {
+    let lists_revisions = drift.known().is_some();
+    FormerState { marker: dpu.marker(), verified: dpu.is_verified(), lists_revisions, is_held_down_for_trial, applied }
 }
 
 /// Whether another text is worth a try. For a cut-off it is, whatever NVUE has failed at.

@@ -22,7 +22,9 @@ pub(crate) struct Baseline {
     /// The controller responds, on a way that NVUE configures.
     has_controller: bool,
     /// No session is there to compare with, as after HBN's start. So the change has to bring some up.
-    pub(super) needs_sessions: bool,
+    needs_sessions: bool,
+    /// If it brings none up, the switches may be the cause.
+    pub(super) may_blame_switches: bool,
 }
 
 impl Baseline {
@@ -35,7 +37,14 @@ impl Baseline {
         risks_sessions: bool,
     ) -> Self {
         let has_controller = is_controller_reachable && settings.rpc.vrf.is_none();
-        Self { needs_sessions: risks_sessions && peering.lack().is_some(), peering, has_controller }
+        let needs_sessions = risks_sessions && peering.lack().is_some();
+        Self { needs_sessions, may_blame_switches: needs_sessions, peering, has_controller }
+    }
+
+    /// Returns the baseline for a change of the underlay while the host is isolated, when only the uplinks have sessions.
+    pub(super) fn after_isolation(settings: &Settings, peering: Peering, is_controller_reachable: bool) -> Self {
+        let may_blame_switches = peering == Peering::default();
+        Self { may_blame_switches, ..Self::new(settings, peering, is_controller_reachable, true) }
     }
 }
 

@@ -135,6 +135,7 @@ impl Change<'_> {
             (Ok(()), Err(fault), _) => (format!("the DHCP server could not be restored: {fault}"), false),
             (Ok(()), Ok(()), None) => ("what ran before is back".to_owned(), false),
             (Ok(()), Ok(()), Some(marker)) => match self.dhcp_runs(marker) {
+                Ok(_) if marker.cuts_off_host() => ("the host stays cut off".to_owned(), true),
                 Ok(_) => ("the previous configuration is back".to_owned(), true),
                 Err(reason) => (reason, false),
             },

@@ -133,7 +133,13 @@ pub(crate) async fn restore(
     settings: &Settings,
 ) -> Result<(), String> {
     let (nvue, dhcp) = (Nvue::new(&settings.hbn, applied), DhcpService::new(settings));
-    let before = FormerState { marker: Some(marker), verified: false, lists_revisions: false, applied };
+    let before = FormerState {
+        marker: Some(marker),
+        verified: false,
+        lists_revisions: false,
+        is_held_down_for_trial: false,
+        applied,
+    };
     let change = Change { nvue: &nvue, dhcp: &dhcp, before: &before, target: blank };
     change.restore(marker).await?;
     change.offload(Direction::Back).await;

@@ -78,6 +78,8 @@ pub(crate) struct FormerState<'a> {
     pub(crate) verified: bool,
     /// NVUE has listed its revisions when that configuration was last verified.
     pub(crate) lists_revisions: bool,
+    /// The host's representors are down, so that the change which comes with its quarantine can have a trial.
+    pub(crate) is_held_down_for_trial: bool,
     pub(crate) applied: &'a AppliedDir,
 }
 
@@ -85,7 +87,7 @@ impl FormerState<'_> {
     /// Returns true if a change to this target may be undone. A quarantine may only if the host stays cut off.
     pub(crate) fn can_undo(&self, target: &Target) -> bool {
         let is_cut_off = self.verified && self.marker.is_some_and(Marker::cuts_off_host);
-        !target.cuts_off_host() || (target.duties.quarantine && is_cut_off)
+        !target.cuts_off_host() || (target.duties.quarantine && (is_cut_off || self.is_held_down_for_trial))
     }
 
     /// Returns true if the DPU is known to run all of a target but its public addresses.

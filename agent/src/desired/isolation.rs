@@ -9,22 +9,36 @@ use crate::{
 };
 
 impl Desired {
-    /// Returns an isolation to apply first, if the target is a quarantine that brings another change with it. That change
-    /// can then have its trial, since a rollback leaves the host cut off.
-    pub(crate) fn isolation_before_trial(&mut self, marker: &Marker) -> Option<Target> {
-        let rendered = self.target.as_ref()?;
-        if !rendered.target.duties.quarantine || rendered.target.nvue == marker.nvue {
-            return None;
+    /// Returns true if the target is a quarantine that may bring another change with it, compared with what the marker has.
+    pub(crate) fn quarantine_brings_change(&self, marker: Option<&Marker>) -> bool {
+        let Some(rendered) = self.target.as_ref().filter(|rendered| rendered.target.duties.quarantine) else {
+            return false;
+        };
+        let Some((marker, wanted)) = marker.zip(self.last()) else { return true };
+        if rendered.target.nvue == marker.nvue {
+            return false;
         }
-        let mut without_quarantine = self.last()?.clone();
-        without_quarantine.managed_host_config.as_mut()?.quarantine_state = None;
-        let rest = self.target_of(&Intent::Config(Box::new(without_quarantine)), &rendered.source);
-        if rest.is_ok_and(|rest| rest.nvue == marker.nvue) {
-            return None;
+        let mut without_quarantine = Box::new(wanted.clone());
+        if let Some(managed) = &mut without_quarantine.managed_host_config {
+            managed.quarantine_state = None;
         }
+        !self
+            .target_of(&Intent::Config(without_quarantine), &rendered.source)
+            .is_ok_and(|rest| rest.nvue == marker.nvue)
+    }
+
+    /// Returns the isolation on the underlay that has run last, if that is on record.
+    pub(crate) fn isolation_as_tried(&mut self) -> Option<Target> {
         let isolation = self.tried_isolation()?;
         let source = self.source_for(&isolation);
         self.target_of(&isolation, &source).ok().or_else(|| self.built_in_isolation(&isolation))
+    }
+
+    /// Returns true if the controller wants another underlay, or other templates, than those that are known to have run.
+    pub(crate) fn has_untried_underlay(&self) -> bool {
+        let tried = self.tried_isolation();
+        let both = tried.as_ref().and_then(Intent::last).zip(self.last());
+        both.is_some_and(|(tried, wanted)| !has_same_underlay(tried, wanted))
     }
 
     /// Returns the intent to isolate the host on the underlay that has run last, if that is on record.

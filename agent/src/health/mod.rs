@@ -149,6 +149,11 @@ pub(crate) async fn peering(settings: &Settings) -> Option<Peering> {
     }
 }
 
+/// Returns false if this card has no command that shows its sessions.
+pub(crate) async fn are_sessions_checked(settings: &Settings) -> bool {
+    !matches!(ProbeRunner { settings }.sessions(&Expectations::default()).await, BgpReading::NotChecked(_))
+}
+
 /// Runs the commands of probes.
 struct ProbeRunner<'a> {
     settings: &'a Settings,

@@ -129,6 +129,28 @@ async fn representors_cut_the_host_off_if_nvue_does_nothing() {
 }
 
 #[tokio::test]
+async fn representors_keep_the_host_cut_off_for_a_trial_if_no_isolation_does() {
+    for has_lost_state in [false, true] {
+        let (controller, mut dpu) = new_dpu();
+        with_representors(&mut dpu, &["pf0hpf"]);
+        dpu.agent().pass().await;
+        let bgp = json!({ "bgp": { "cut_while": ["interface", "lo", "ip", "address", "192.0.2.12/32"] } });
+        let mut scenario: Scenario = serde_json::from_value(bgp).unwrap();
+        if has_lost_state {
+            dpu.remove("state");
+        } else {
+            scenario.faults.push(Fault { given: Some("192.0.2.11".into()), times: Some(2), ..Fault::on(Step::Apply) });
+        }
+        dpu.fails(scenario);
+        controller.wants(quarantined(answer(2)));
+        dpu.agent().pass().await;
+        let error = dpu.status().error.unwrap_or_default();
+        assert!(error.contains("rolled back") && error.contains("representors are down"), "{has_lost_state}: {error}");
+        assert!(!is_up(&dpu, "pf0hpf") && !dpu.runs(2), "{has_lost_state}");
+    }
+}
+
+#[tokio::test]
 async fn a_virtual_function_is_up_while_the_instance_has_it() {
     let (controller, mut dpu) = new_dpu();
     with_representors(&mut dpu, &["pf0hpf", "pf0vf5"]);

@@ -115,6 +115,39 @@
     - controller: { like: V5, change: { /managed_host_config/quarantine_state: { mode: 0 } } }
       then: { error: none, reported: V5, nvue: V5 }
 
+- scenario: a change that comes with a quarantine has to keep an EVPN session, which an isolation lacks
+  start: nothing
+  steps:
+    - controller: { like: V1, change: { /route_servers: [192.0.2.98] } }
+      dpu: { bgp: { peers: { 192.0.2.99: Active } } }
+      then: { reported: V1 }
+    - controller: { like: V2, change: { /route_servers: [192.0.2.99], /managed_host_config/quarantine_state: { mode: 0 } } }
+      then: { error: no EVPN session is left, runs: isolated }
+    - controller: { like: V2, change: { /route_servers: [192.0.2.99], /managed_host_config_version: V3-T3 } }
+      then: { error: [no EVPN session is left, the host stays cut off], runs: isolated }
+    # The underlay that has run before needs no route server to come back.
+    - controller: { like: V1, change: { /route_servers: [192.0.2.98], /managed_host_config_version: V4-T4 } }
+      dpu: { bgp: { peers: { 192.0.2.98: Active } } }
+      then: { error: none, reported: V4 }
+
+- scenario: sessions that cannot be read for a moment do not spare a change its trial
+  cases:
+    - once: { times: 1 }
+      twice: { times: 2 }
+      longer: { times: 5 }
+  steps:
+    - controller: { like: V2, change: { /managed_host_config/quarantine_state: { mode: 0 } } }
+      dpu: { bgp: { cut_while: [interface, lo, ip, address, 192.0.2.12/32] } }
+      faults: [{ on: vtysh, times: $times, complains: failed to connect to any daemons }]
+      then: { error: rolled back, runs: isolated }
+
+- scenario: an isolation whose result is unclear does not spare a change its trial
+  steps:
+    - controller: { like: V2, change: { /managed_host_config/quarantine_state: { mode: 0 } } }
+      dpu: { bgp: { cut_while: [interface, lo, ip, address, 192.0.2.12/32] } }
+      faults: [{ on: apply, times: 1, does: all, says: "" }]
+      then: { error: rolled back, runs: isolated }
+
 - scenario: a change during a quarantine has its trial
   steps:
     - controller: { like: V1, change: { /managed_host_config/quarantine_state: { mode: 0 } } }
