@@ -53,6 +53,12 @@ impl Daemon {
         self.running.is_some()
     }
 
+    /// Takes other settings for its next start, but keeps its addresses.
+    pub(super) fn configure(&mut self, config: Config) {
+        let Config { listen, ui_listen, metrics_listen, new_site, .. } = self.config;
+        self.config = Config { listen, ui_listen, metrics_listen, new_site, ..config };
+    }
+
     /// Starts it, on the addresses that it had before.
     pub(super) async fn start(&mut self) -> Result<Addresses> {
         let ((stop, stopped), (serving, served)) = (oneshot::channel::<()>(), oneshot::channel());

@@ -37,13 +37,8 @@ pub(super) fn write(path: &Path, text: &str) -> Result<()> {
     fs::write(path, text).with_context(|| format!("cannot write {}", path.display()))
 }
 
-/// Writes the files of a site with these machines, and returns its configuration.
-pub(super) fn write_site(
-    directory: &Path,
-    machines: &Machines,
-    free_state: &str,
-    external_fabric: bool,
-) -> Result<Config> {
+/// Writes the files of a site with these machines.
+pub(super) fn write_site(directory: &Path, machines: &Machines, free_state: &str, external_fabric: bool) -> Result<()> {
     for name in ["boot", "firmware", IB_DOWN, UPLINK_DOWN] {
         fs::create_dir(directory.join(name)).with_context(|| format!("cannot write to {}", directory.display()))?;
     }
@@ -73,7 +68,10 @@ pub(super) fn write_site(
     ] {
         write(&directory.join(name), text)?;
     }
-    write(&machines.stuck().uplink_down(directory), "")?;
+    write(&machines.stuck().uplink_down(directory), "")
+}
+
+pub(super) fn read_config(directory: &Path) -> Result<Config> {
     Ok(Config::read(&directory.join("site-controller.toml"))?)
 }
 

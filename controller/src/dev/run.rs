@@ -71,15 +71,18 @@ pub async fn run(options: Options, listen: Option<SocketAddr>, rules: Option<Pat
         Some(directory) => app::rule_packs::with_shipped_layer(app::read_pack_dir(directory)?)?,
         None => app::ShippedPack::current().files(),
     };
-    let config = files::write_site(directory, &machines, &free_state(&pack), options.external_fabric)?;
-    let mut config = configure(config, listen, rules, &pack);
-    // Two hosts a second, and never less often than a real site.
-    config.sensors.interval_secs = (f64::from(options.hosts) / 2.0).clamp(4.0, 60.0);
-    config.site.dpf = options.dpf.into();
-    config.site.attestation = options.enforce_measured_boot.into();
+    files::write_site(directory, &machines, &free_state(&pack), options.external_fabric)?;
+    let read_config = || {
+        let mut config = configure(files::read_config(directory)?, listen, rules.clone(), &pack);
+        // Two hosts a second, and never less often than a real site.
+        config.sensors.interval_secs = (f64::from(options.hosts) / 2.0).clamp(4.0, 60.0);
+        config.site.dpf = options.dpf.into();
+        config.site.attestation = options.enforce_measured_boot.into();
+        Ok(config)
+    };
     drop(reserved);
     let mut site = Site {
-        daemon: Daemon::new(config, directory.to_owned(), &machines),
+        daemon: Daemon::new(read_config()?, directory.to_owned(), &machines),
         directory,
         machines,
         external_fabric: options.external_fabric,
@@ -92,7 +95,7 @@ pub async fn run(options: Options, listen: Option<SocketAddr>, rules: Option<Pat
         () = signals.end() => Ok(false),
     };
     let ran = match started {
-        Ok(true) => site.follow(&mut signals).await,
+        Ok(true) => site.follow(&mut signals, read_config).await,
         ended => ended.map(drop),
     };
     // Before the directory is removed: both write to it.
@@ -201,8 +204,13 @@ impl Site<'_> {
         }
     }
 
+    async fn start_controller_again(&mut self, config: Result<fleet::Config>) -> Result<()> {
+        self.daemon.configure(config?);
+        self.daemon.start().await.map(drop)
+    }
+
     /// Does what signals ask for, until one ends the site or a part fails.
-    async fn follow(&mut self, signals: &mut Signals) -> Result<()> {
+    async fn follow(&mut self, signals: &mut Signals, read_config: impl Fn() -> Result<fleet::Config>) -> Result<()> {
         loop {
             let request = tokio::select! {
                 request = signals.next() => request,
@@ -216,8 +224,8 @@ impl Site<'_> {
                     say("the controller is stopped; SIGUSR2 starts it");
                 }
                 Request::StartController if self.daemon.is_running() => {}
-                Request::StartController => match self.daemon.start().await {
-                    Ok(_) => say("the controller runs again"),
+                Request::StartController => match self.start_controller_again(read_config()).await {
+                    Ok(()) => say("the controller runs again"),
                     Err(error) => say(&format!("the controller does not start: {error:#}")),
                 },
             }
