@@ -35,7 +35,9 @@ impl Operations {
         };
         let availability = self.queries.availability_for(&record, owner.map(TenantName::new).as_ref(), false);
         if availability == Availability::Free {
-            return HostUse::Free(if pool == Pool::Open { Pool::Apart } else { pool });
+            // The host can have become free for everybody since `stored` was read.
+            let is_restricted = pool == Pool::Open && Vacancy::of(&record, &self.queries) != Vacancy::Free;
+            return HostUse::Free(if is_restricted { Pool::Apart } else { pool });
         }
         let is_coming = self.is_coming(&record, &availability, outlook);
         let is_cleaning = self.queries.rules_of(&record).is_for(Purpose::PhaseCleaning, &record.life.state);
