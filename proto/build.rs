@@ -77,6 +77,7 @@ fn main() -> Result<(), Box<dyn Error>> {
         .field_attribute("site.ApiToken.tenant", "#[serde(skip_serializing_if = \"String::is_empty\")]")
         .field_attribute("site.HostSummary.instance_name", "#[serde(skip_serializing_if = \"String::is_empty\")]")
         .field_attribute("site.HostSummary.purposes", "#[serde(skip_serializing_if = \"Vec::is_empty\")]")
+        .field_attribute("unallocated_bytes", "#[serde(skip_serializing_if = \"crate::convert::is_zero\")]")
         .field_attribute("site.Wipe.boot", "#[serde(skip_serializing_if = \"String::is_empty\")]")
         .field_attribute("site.Wipe.tpm", "#[serde(skip_serializing_if = \"String::is_empty\")]")
         .field_attribute(

@@ -80,3 +80,9 @@ impl From<HealthAlert> for health::HealthProbeAlert {
         }
     }
 }
+
+/// JSON leaves such a number out where earlier releases had no field for it.
+#[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes a reference")]
+pub(crate) fn is_zero(number: &u64) -> bool {
+    *number == 0
+}

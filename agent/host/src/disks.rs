@@ -176,7 +176,10 @@ impl Disk {
             let action = format_args!("identify the disk {} ({})", self.serial, self.name);
             let identity = machine.logged(action, nvme::Identity::read(machine, &self.name));
             let capacity = identity.map(|identity| identity.total_bytes).filter(|bytes| *bytes > 0);
-            disk.size_bytes = capacity.unwrap_or(disk.size_bytes);
+            if let Some(capacity) = capacity {
+                disk.unallocated_bytes = capacity.saturating_sub(disk.size_bytes);
+                disk.size_bytes = capacity;
+            }
         }
         disk
     }
@@ -196,6 +199,7 @@ impl Disk {
             device: self.name.clone(),
             firmware: first_of(["firmware_rev", "rev"]),
             sector_bytes: volumes.first().and_then(|first| first.sector_bytes.try_into().ok()).unwrap_or(0),
+            unallocated_bytes: 0,
         }
     }
 }

@@ -93,7 +93,9 @@ impl Site {
         };
         let mut next = None;
         while self.is_same_boot(at, boots) && self.hosts[at].system == system {
-            match next.take().unwrap_or_else(|| image.go_on()) {
+            let lasting_fault =
+                (system == System::Discovery && self.world.disks.is_small(at)).then_some(Fault::SmallDrive);
+            match next.take().unwrap_or_else(|| self.hosts[at].go_on_with(lasting_fault, &mut image)) {
                 Request::Controller(call, answer) => answer.send(self.image_calls(at, call).await?)?,
                 Request::Attest(request, answer) => answer.send(self.attest(at, request).await?)?,
                 Request::Relayed(report, answer) => {

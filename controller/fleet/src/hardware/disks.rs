@@ -85,6 +85,30 @@ pub(crate) fn is_smaller(bytes: u64, expected_bytes: u64) -> bool {
     bytes < expected_bytes - expected_bytes / 100
 }
 
+/// Returns true if a host can address over 1 % more of a disk than before. Disks that cannot be told apart count as one.
+pub(super) fn has_grown(before: &[Disk], now: &[Disk]) -> bool {
+    let addressable = |all: &[Disk], disk: &Disk| {
+        let same = all.iter().filter(|other| is_same(other, disk));
+        same.map(|same| same.size_bytes.saturating_sub(same.unallocated_bytes)).reduce(u64::saturating_add)
+    };
+    now.iter().any(|disk| {
+        let sizes = addressable(before, disk).zip(addressable(now, disk));
+        sizes.is_some_and(|(before, now)| is_smaller(before, now))
+    })
+}
+
+/// Returns true if a disk has kept its size, but over 1 % more of that is outside its namespaces than before.
+#[must_use]
+pub fn has_smaller_namespaces(before: &[Disk], now: &[Disk]) -> bool {
+    let has_shrunk = |disk: &Disk| {
+        let mut former = before.iter().filter(|former| is_same(former, disk)).peekable();
+        let is_less =
+            |former: &Disk| disk.unallocated_bytes.saturating_sub(former.unallocated_bytes) > disk.size_bytes / 100;
+        former.peek().is_some() && former.all(is_less)
+    };
+    now.iter().any(has_shrunk)
+}
+
 /// Takes the known disk that a reported one is out of `unseen`. Of disks that cannot be told apart, that is the nearest in
 /// size, and a missing one only if there is no other.
 fn take_match(unseen: &mut Vec<KnownDisk>, disk: &Disk) -> Option<KnownDisk> {
@@ -102,6 +126,17 @@ pub fn disk_size(bytes: u64) -> String {
         0 => String::new(),
         1..999_500_000 => format!("{} MB", (bytes + 500_000) / 1_000_000),
         _ => format!("{} GB", bytes.saturating_add(500_000_000) / 1_000_000_000),
+    }
+}
+
+/// Words the size of a disk in an inventory, with the part that the host can address if that is less.
+#[must_use]
+pub fn inventory_size(disk: &Disk) -> String {
+    let addressable = disk.size_bytes.saturating_sub(disk.unallocated_bytes);
+    match addressable {
+        _ if !is_smaller(addressable, disk.size_bytes) => disk_size(disk.size_bytes),
+        0 => format!("{} (no namespace)", disk_size(disk.size_bytes)),
+        _ => format!("{} ({} in namespaces)", disk_size(disk.size_bytes), disk_size(addressable)),
     }
 }
 

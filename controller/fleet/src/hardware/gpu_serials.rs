@@ -35,6 +35,12 @@ impl GpuSerials {
             });
             serials.insert(name.to_owned(), serial.to_owned());
         }
+        // A BMC that renumbers the remaining GPUs frees another name than that of the lost one.
+        let freed_names = Vec::from_iter(self.0.keys().filter(|name| !serials.contains_key(*name)));
+        let lost = Vec::from_iter(self.0.values().filter(|known| serials.values().all(|serial| serial != *known)));
+        for (name, serial) in freed_names.into_iter().zip(lost) {
+            serials.insert(name.clone(), serial.clone());
+        }
         Self(serials.into_iter().take(MAX_GPUS).collect())
     }
 

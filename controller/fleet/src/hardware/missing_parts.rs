@@ -8,7 +8,7 @@ use proto::hardware::{Disk, Inventory};
 use serde::{Deserialize, Serialize};
 
 use super::{
-    disks::SmallDisk,
+    disks::{SmallDisk, has_grown},
     pairing::{Likeness, unpaired},
 };
 use crate::records::{End, Repair, Stored, Times, TypedFinding};
@@ -111,12 +111,14 @@ impl MissingParts {
         self.small_disks.retain(|noted| !is_accepted(noted));
     }
 
-    /// Returns true if a small disk is whole in the inventory `next`, and was not in `last`. It then has to be wiped.
+    /// Returns true if the host can address more of a disk in the inventory `next` than in `last`, or if a small disk has
+    /// become whole. The last wipe has not covered that, even if an operator had accepted the smaller size.
     #[must_use]
     pub fn has_regained_capacity(&self, last: &Inventory, next: &Inventory) -> bool {
         let is_whole_in =
             |small: &SmallDisk, inventory: &Inventory| inventory.disks.iter().any(|disk| small.is_whole_as(disk));
-        self.small_disks.iter().any(|small| is_whole_in(small, next) && !is_whole_in(small, last))
+        has_grown(&last.disks, &next.disks)
+            || self.small_disks.iter().any(|small| is_whole_in(small, next) && !is_whole_in(small, last))
     }
 
     /// Drops what is noted of a disk, which was wiped or has left the host.

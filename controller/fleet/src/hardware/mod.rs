@@ -18,7 +18,9 @@ mod verdict;
 mod wipe;
 
 pub(crate) use disks::is_smaller;
-pub use disks::{DiskStatus, KnownDisk, KnownDisks, SmallDisk, disk_name, disk_size};
+pub use disks::{
+    DiskStatus, KnownDisk, KnownDisks, SmallDisk, disk_name, disk_size, has_smaller_namespaces, inventory_size,
+};
 pub use firmware::{Installed, Standing};
 pub use firmware_trial::{FirmwareStops, FirmwareTarget, Trial, TrialStage};
 pub use gpu_serials::GpuSerials;

@@ -34,6 +34,15 @@ pub struct StoredHardware {
 }
 
 impl StoredHardware {
+    /// Returns the size that a disk is known to have, or has in the inventory, if that is over 1 % more than its own.
+    #[must_use]
+    pub fn larger_size_of(&self, disk: &Disk) -> Option<u64> {
+        let smallest = |all: Vec<&Disk>| all.into_iter().filter(|it| is_same(it, disk)).map(|it| it.size_bytes).min();
+        let known = smallest(self.disks.all().iter().map(|known| &known.disk).collect());
+        let listed = smallest(self.inventory.iter().flat_map(|inventory| &inventory.disks).collect());
+        known.max(listed).filter(|whole| super::is_smaller(disk.size_bytes, *whole))
+    }
+
     /// As [`KnownDisks::forget`]. The disk also leaves the inventory, which may be from before it was taken out.
     pub fn forget_disk(&mut self, name: &str) -> Option<Disk> {
         let disk = self.disks.forget(name)?;

@@ -4,7 +4,7 @@ use std::time::SystemTime;
 
 use fleet::{
     Labels,
-    hardware::{bill_of_materials, disk_overview, disk_size, overview},
+    hardware::{bill_of_materials, disk_overview, inventory_size, overview},
 };
 use proto::site::{HostHardware, HostRef};
 use serde::Serialize;
@@ -56,14 +56,7 @@ pub(super) fn paragraphs(hardware: &HostHardware, now: SystemTime) -> Vec<String
     let disks = disk_overview(hardware).into_iter().map(|(disk, status)| {
         let serial = if disk.serial.is_empty() { "(no serial)" } else { disk.serial.as_str() };
         let sector = if disk.sector_bytes == 0 { String::new() } else { disk.sector_bytes.to_string() };
-        [
-            serial.to_owned(),
-            disk.model.clone(),
-            disk_size(disk.size_bytes),
-            disk.interface.clone(),
-            sector,
-            status.to_owned(),
-        ]
+        [serial.to_owned(), disk.model.clone(), inventory_size(disk), disk.interface.clone(), sector, status.to_owned()]
     });
     let disks = table(["DISK", "MODEL", "SIZE", "INTERFACE", "SECTOR", "STATUS"], disks.collect(), "");
     [fields(&lines), disks].into_iter().filter(|paragraph| !paragraph.is_empty()).collect()

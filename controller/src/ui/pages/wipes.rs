@@ -1,6 +1,6 @@
 //! The wipe records of the site, the newest first.
 
-use fleet::hardware::wipe_remarks;
+use fleet::hardware::{disk_size, wipe_remarks};
 use maud::{Markup, html};
 use proto::site::{ListWipesRequest, Wipe, site_server::Site as _};
 use serde::Serialize;
@@ -56,7 +56,7 @@ impl View for WipesPage {
 }
 
 pub(super) fn records(wipes: &[Wipe]) -> Markup {
-    let heads = ["At", "Host", "Disk", "Result", "Method", "Samples", "After", "Detail"];
+    let heads = ["At", "Host", "Disk", "Size", "Result", "Method", "Samples", "After", "Detail"];
     table(&heads, wipes.iter().map(row), "No wipe is recorded here.")
 }
 
@@ -75,6 +75,7 @@ fn row(wipe: &Wipe) -> Markup {
                 a.name href=(link(PATH, &[("serial", &wipe.serial)])) { code { (clipped(&wipe.serial, 64)) } }
             }
         }
+        td.number { (disk_size(wipe.size_bytes)) }
         td { (badge(tone, &wipe.result)) }
         td { (clipped(&wipe.method, 64)) }
         td.number { (wipe.verified_samples) }

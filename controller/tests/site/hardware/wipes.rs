@@ -85,6 +85,10 @@ async fn a_disk_that_has_lost_capacity_withholds_its_host_until_a_wipe_finds_it_
     report(&site, &["A"]).await.unwrap();
     clean(&site, sized(960_000_000_000)).await;
     assert_eq!(lost().await, "");
+    let overwritten = DiskWipe { method: "overwrite".into(), ..sized(960_000_000_000).unwrap().remove(0) };
+    assert_eq!(clean(&site, Some(vec![overwritten])).await, "");
+    let detail = records(&site, of_first_host()).await.wipes.remove(0).detail;
+    assert!(detail.ends_with("the rest of its 3841 GB, which the site has exempted"), "{detail}");
 }
 
 #[tokio::test]
@@ -100,17 +104,30 @@ async fn an_overwrite_of_a_part_of_a_disk_is_no_wipe() {
 
 #[tokio::test]
 async fn capacity_that_comes_back_to_a_free_host_is_wiped() {
-    let site = ManagedSite::start(1, "Ready").await;
-    report(&site, &["A"]).await.unwrap();
-    let mut small = inventory(1, &["A"], 8);
-    let Some(forge::machine_discovery_info::DiscoveryData::Info(info)) = &mut small.discovery_data else {
-        unreachable!()
-    };
-    info.inventory.as_mut().unwrap().disks[0].size_bytes /= 4;
-    site.forge.discover_machine(Request::new(small)).await.unwrap();
-    assert!(!site.record(1).await.is_cleaning_due());
-    report(&site, &["A"]).await.unwrap();
-    assert!(site.record(1).await.is_cleaning_due());
+    for (is_namespace, is_accepted) in [(false, false), (false, true), (true, false), (true, true)] {
+        let site = ManagedSite::start(1, "Ready").await;
+        report(&site, &["A"]).await.unwrap();
+        let mut small = inventory(1, &["A"], 8);
+        let Some(forge::machine_discovery_info::DiscoveryData::Info(info)) = &mut small.discovery_data else {
+            unreachable!()
+        };
+        let disk = &mut info.inventory.as_mut().unwrap().disks[0];
+        if is_namespace {
+            disk.unallocated_bytes = disk.size_bytes / 2;
+        } else {
+            disk.size_bytes /= 4;
+        }
+        site.forge.discover_machine(Request::new(small)).await.unwrap();
+        if is_accepted {
+            let request = site::AcceptPartsRequest { host: "host-1".into(), missing: true, ..Default::default() };
+            let accepted = site.operators.accept_parts(Request::new(request)).await;
+            assert!(accepted.is_ok() || is_namespace, "only a wipe finds a namespace too small");
+        }
+        assert_eq!(site.record(1).await.is_cleaning_due(), is_namespace, "a wipe may make a namespace whole");
+        site.write(async |tx| tx.remove_finding(&host(1), fleet::CLEANING_DUE.id()).await.unwrap()).await;
+        report(&site, &["A"]).await.unwrap();
+        assert!(site.record(1).await.is_cleaning_due(), "{is_namespace} {is_accepted}");
+    }
 }
 
 #[tokio::test]

@@ -16,6 +16,8 @@ pub(crate) enum DiskFault {
     Lying,
     /// It has turned read-only, so each method of erasing it begins and fails.
     Worn,
+    /// It has lost three quarters of its capacity, which its inventories show too.
+    Small,
     /// Each download of an image is corrupt.
     CorruptDownload,
 }
@@ -29,12 +31,17 @@ pub(crate) struct Disks {
 }
 
 impl Disks {
+    pub(crate) fn is_small(&self, at: usize) -> bool {
+        self.faults.get(&at) == Some(&DiskFault::Small)
+    }
+
     pub(crate) fn fault_of(&self, at: usize) -> Option<Fault> {
         self.faults.get(&at).map(|fault| match fault {
             DiskFault::Broken => Fault::BrokenDrive,
             DiskFault::Hidden => Fault::HiddenDrive,
             DiskFault::Lying => Fault::LyingDrive,
             DiskFault::Worn => Fault::WornDrive,
+            DiskFault::Small => Fault::SmallDrive,
             DiskFault::CorruptDownload => Fault::CorruptDownload,
         })
     }

@@ -1,5 +1,7 @@
 //! Wipes and installations fail. The checks `offer` and `wipe` judge what becomes of a tenant's data.
 
+use std::time::Duration;
+
 use anyhow::Result;
 use async_trait::async_trait;
 use proto::site::{ForgetDiskRequest, site_server::Site as _};
@@ -9,7 +11,7 @@ use super::{
     events::{Event, disks::DiskEvent, tenants::TenantEvent},
     scene::{Kind, Scene, Trouble},
     shown::Shown,
-    topic::Topic,
+    topic::{Defect, Topic},
 };
 use crate::{site::Site, world::disks::DiskFault};
 
@@ -18,6 +20,7 @@ const TROUBLES: &[Kind<Trouble>] = &[
     Kind::new(3, |scene| failing_wipe(scene, DiskFault::Hidden)),
     Kind::new(3, |scene| failing_wipe(scene, DiskFault::Lying)),
     Kind::new(3, |scene| failing_wipe(scene, DiskFault::Worn)),
+    Kind::new(3, |scene| failing_wipe(scene, DiskFault::Small)),
     Kind::new(3, failing_installation),
 ];
 
@@ -31,6 +34,14 @@ impl Topic for Disks {
 
     fn troubles(&self) -> &'static [Kind<Trouble>] {
         TROUBLES
+    }
+
+    fn defects(&self, site: &Site, at: usize) -> Vec<Defect> {
+        if !site.world.disks.is_small(at) {
+            return Vec::new();
+        }
+        let text = "a drive has lost most of its capacity".to_owned();
+        vec![Defect { kind: "small drive", text, grace: Duration::from_mins(5), needs_repair: true }]
     }
 
     /// Follows "A cleaning has failed" in docs/wipes.md. The drive that takes a hidden one's place has its serial.

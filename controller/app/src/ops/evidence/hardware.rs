@@ -4,15 +4,17 @@ use fleet::{
     FindingId, HostRecord,
     hardware::{
         DiskStatus, GpuSerials, HardwareSummary, KnownDisks, MissingParts, SKU_LABEL, SkuVerdict, SmallDisk,
-        StoredHardware,
+        StoredHardware, has_smaller_namespaces,
     },
 };
 use proto::{MachineId, MachineKind, hardware::Disk, machine_discovery::DiscoveryInfo, site};
+use rules::ScoutTask;
 use store::Tx;
 use types::Timestamp;
 
 use super::{
     hardware_report::{MAX_COMPONENTS, parse_inventory, parse_system},
+    image_order::taken,
     parts::change_missing,
 };
 use crate::{
@@ -57,11 +59,17 @@ impl Operations {
         let has_appeared = hardware.disks.observe(inventory.disks.iter().filter(|disk| self.is_tracked(disk)));
         check_known_disks(&hardware.disks)?;
         let missing = MissingParts::FINDING.read_or_default(&record)?;
-        let has_grown = hardware.inventory.as_ref().is_some_and(|last| missing.has_regained_capacity(last, &inventory));
+        // A wipe gives drives their whole size back, and its own report is judged by that.
+        let is_wiping = matches!(taken(&record, id), Some((_, ScoutTask::Clean)));
+        let has_other_size = hardware.inventory.as_ref().is_some_and(|last| {
+            // A tenant may change its namespaces. On a free host, only a wipe shows whether they can be made whole.
+            missing.has_regained_capacity(last, &inventory)
+                || (record.instance.is_none() && has_smaller_namespaces(&last.disks, &inventory.disks))
+        });
         if is_first {
             // The rules say whether a host is wiped before its first tenant.
             hardware.disks.accept_new();
-        } else if has_appeared || has_grown {
+        } else if has_appeared || (has_other_size && !is_wiping) {
             tx.put_finding(id, &fleet::CLEANING_DUE.finding(&Some(true), now)).await?;
         }
         change_missing(&mut tx, &record, |missing| {

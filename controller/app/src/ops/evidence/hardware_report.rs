@@ -84,7 +84,8 @@ pub(super) fn parse_wipes(reported: &WipeReport) -> Result<Vec<DiskWipe>, OpErro
 }
 
 fn normalise_disk(at: &str, disk: &mut Disk) -> Result<(), OpError> {
-    let Disk { serial, model, interface, device, firmware, size_bytes: _, sector_bytes: _ } = disk;
+    let Disk { serial, model, interface, device, firmware, size_bytes: _, sector_bytes: _, unallocated_bytes: _ } =
+        disk;
     let texts =
         [("serial", serial), ("model", model), ("interface", interface), ("device", device), ("firmware", firmware)];
     normalise(at, texts)

@@ -3,7 +3,9 @@
 use fleet::{
     Finding, HostRecord,
     boot::{BootRecord, Verdict},
-    hardware::{Cleaning, SmallDisk, WipeMethods, WipeOutcome, WipeRecord, WipeResult, disk_name},
+    hardware::{
+        Cleaning, SmallDisk, StoredHardware, WipeMethods, WipeOutcome, WipeRecord, WipeResult, disk_name, disk_size,
+    },
 };
 use proto::{
     hardware::{DiskWipe, TpmClearing, WipeOrder},
@@ -62,7 +64,8 @@ impl Operations {
             }
             Some(report) => {
                 let small_disks = self.small_disks(&hardware.disks, report.iter().flat_map(|wipe| &wipe.disk));
-                let checked = |wipe| with_size_checked(self.with_method_checked(wipe), &small_disks);
+                let checked =
+                    |wipe| with_rest_noted(with_size_checked(self.with_method_checked(wipe), &small_disks), &hardware);
                 let report: Vec<_> = report.iter().map(checked).collect();
                 let outcomes = hardware.disks.judge(&report, |disk| self.is_tracked(disk));
                 change_missing(tx, record, |missing| {
@@ -205,14 +208,28 @@ impl Operations {
 /// Fails the wipe of a disk that has lost capacity, unless its method also erases what the host cannot address.
 fn with_size_checked(mut wipe: DiskWipe, small_disks: &[SmallDisk]) -> DiskWipe {
     let small = small_disks.iter().find(|small| wipe.disk.as_ref().is_some_and(|disk| small.is_as(disk)));
-    let erases_all = wipe.method.contains("-sanitize-") || wipe.method == "ata-secure-erase-enhanced";
     if let Some(small) = small
         && wipe.error.is_empty()
-        && !erases_all
+        && !erases_all(&wipe)
     {
         wipe.error = format!("`{}` has reached only {}", wipe.method, small.share());
     }
     wipe
+}
+
+/// Says in a wipe that passes by a known limit or by an operator's word which part of the disk it has not reached.
+fn with_rest_noted(mut wipe: DiskWipe, hardware: &StoredHardware) -> DiskWipe {
+    if let Some(whole) = wipe.disk.as_ref().and_then(|disk| hardware.larger_size_of(disk))
+        && wipe.error.is_empty()
+        && !erases_all(&wipe)
+    {
+        wipe.unknown.push(format!("what is on the rest of its {}, which the site has exempted", disk_size(whole)));
+    }
+    wipe
+}
+
+fn erases_all(wipe: &DiskWipe) -> bool {
+    wipe.method.contains("-sanitize-") || wipe.method == "ata-secure-erase-enhanced"
 }
 
 /// A record without the host's name, and without what operators and the host have written.

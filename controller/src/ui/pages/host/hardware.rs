@@ -1,6 +1,6 @@
 //! A host's hardware inventory.
 
-use fleet::hardware::{disk_overview, disk_size, overview};
+use fleet::hardware::{disk_overview, inventory_size, overview};
 use maud::{Markup, html};
 use proto::{hardware::Disk, site::HostHardware};
 use types::Timestamp;
@@ -49,7 +49,7 @@ fn disk(disk: &Disk, status: &str) -> Markup {
     html! {
         td { code { (clipped(&disk.serial, 64)) } }
         td { (clipped(&disk.model, 64)) }
-        td { (disk_size(disk.size_bytes)) }
+        td { (inventory_size(disk)) }
         td { @if disk.sector_bytes > 0 { (disk.sector_bytes) } }
         td { (clipped(&disk.interface, 16)) }
         td { @if !status.is_empty() { (badge("bad", status)) } }

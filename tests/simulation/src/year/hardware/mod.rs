@@ -111,6 +111,9 @@ impl Topic for Hardware {
         match alert {
             "Leak" | "CriticalPart" | "PartWarning" | "BrokenSensor" => changes::repair_host(site, at).await?,
             "PartMissing" => {
+                if site.world.disks.is_small(at) {
+                    site.world.disks.faults.remove(&at);
+                }
                 changes::repair_host(site, at).await?;
                 changes::restart_for_inventory(site, at);
             }
