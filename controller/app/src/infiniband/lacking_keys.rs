@@ -17,11 +17,13 @@ pub(crate) struct LackingKeys {
     /// There is a sentence for each instance that would get back into a partition.
     pub(crate) openings: BTreeSet<String>,
     pub(crate) doubts: Vec<LostDoubt>,
+    /// These ports of such instances wait until their BMC has shown the same serial numbers as in the backup.
+    pub(crate) to_compare: Vec<LostDoubt>,
     /// The adapters of these ports may have changed places with those.
     pub(crate) partners: Vec<(MachineId, Vec<Guid>)>,
 }
 
-/// A port that lacks a key which other ports of its host still have. It may have been in doubt since the backup.
+/// A port that lacks its key. It may have been in doubt since the backup.
 pub(crate) struct LostDoubt {
     pub(crate) host: MachineId,
     pub(crate) host_name: String,
@@ -46,15 +48,19 @@ pub(crate) fn lacking_keys(site: &SiteCache, switches: &rules::Site, report: &Fa
         for port in standing.stored.ports.iter().filter(|port| !port.place.is_in_doubt()) {
             let asked = standing.asked.get(&port.guid).and_then(|id| site.partitions.get(&id.to_string()).pop());
             let Some(partition) = asked.filter(|partition| !has_key(&port.guid, partition.pkey)) else { continue };
+            let doubt = LostDoubt {
+                host: host.id.clone(),
+                host_name: host.name.clone(),
+                guid: port.guid,
+                key: partition.pkey,
+                port_name: port.name(),
+            };
             if standing.asked.keys().any(|sibling| has_key(sibling, partition.pkey)) {
-                lacking.doubts.push(LostDoubt {
-                    host: host.id.clone(),
-                    host_name: host.name.clone(),
-                    guid: port.guid,
-                    key: partition.pkey,
-                    port_name: port.name(),
-                });
+                lacking.doubts.push(doubt);
             } else {
+                if switches.sensors && standing.stored.has_serials() {
+                    lacking.to_compare.push(doubt);
+                }
                 lacking.openings.insert(types::one_line(&format!(
                     "`resume --force` OPENS for instance {} of {}: the InfiniBand partition `{}`, unless you run \
                      `sitectl instance update --ib none` for it. Do that also if the adapters of {} may have been mixed up \

@@ -46,6 +46,8 @@ pub(super) struct Turns {
     retried_at: Option<Timestamp>,
     /// A full pass was made due for the boot at this time.
     followed_boot: Option<Timestamp>,
+    /// The serial numbers of the host's adapters were known at the last look.
+    had_serials: bool,
     pub(super) account: Account,
     pub(super) power: PowerPasses,
     /// The last full pass has found parts missing, which count only if the next one does so too.
@@ -72,6 +74,7 @@ impl Turns {
             calm_passes: SEARCH_PASSES + u32::try_from(digest(name) % u64::from(SEARCH_PASSES)).unwrap_or_default(),
             retried_at: None,
             followed_boot: None,
+            had_serials: false,
             account: Account::default(),
             power: PowerPasses::default(),
             suspects_loss: false,
@@ -162,6 +165,13 @@ impl Turns {
     pub(super) fn follow_boot(&mut self, unread_boot: Option<Timestamp>, now: Instant) {
         if unread_boot.is_some() && self.followed_boot != unread_boot {
             self.followed_boot = unread_boot;
+            self.hasten_full(now);
+        }
+    }
+
+    /// Has all parts read once a repair has made the known serial numbers void. Until then, no swap would be noticed.
+    pub(super) fn follow_serials(&mut self, has_serials: bool, now: Instant) {
+        if std::mem::replace(&mut self.had_serials, has_serials) && !has_serials {
             self.hasten_full(now);
         }
     }

@@ -11,6 +11,7 @@ use bmc::sensors::{Fault, FaultClass, Pace, Reading, Sensors};
 use fleet::{
     ActionStatus, FindingId, HostRecord, SensorSettings, SiteCache,
     hardware::{KnownDetectors, KnownFaults, Pass},
+    infiniband::HostPorts,
 };
 use proto::MachineId;
 use store::{Store, StoreError};
@@ -152,6 +153,7 @@ impl SensorWatch {
             let mut turns = former.remove(id).unwrap_or_else(|| Turns::new(&record.host.name, &self.settings, now));
             turns.follow_retry(record.finding(id, FindingId::BMC_RETRY).map(|retry| retry.at), now);
             turns.follow_boot(BootReading::unread_boot(record), now);
+            turns.follow_serials(HostPorts::of(record).has_serials(), now);
             self.turns.insert(id.clone(), turns);
             for class in FaultClass::ALL.into_iter().filter(|class| faults.has_counting(*class)) {
                 *hosts.entry(class.name()).or_default() += 1;

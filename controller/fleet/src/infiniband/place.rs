@@ -183,6 +183,10 @@ impl Place {
         self.doubt.is_some()
     }
 
+    pub(super) fn is_doubted_only_by_serial(&self) -> bool {
+        matches!(self.doubt, Some(Doubt::Serial { .. })) && self.stranger.is_none()
+    }
+
     /// Returns true if an operator's word has moved the port off a cable that no host is known to have yet. The mix-up is
     /// then not over, so its present cable may lead to the other host again.
     #[must_use]

@@ -147,6 +147,11 @@ impl Port {
         format!("{} {}", self.name(), self.place.conflicts().join(", and "))
     }
 
+    /// Words a doubt that the BMC has raised. It is the same for all ports, since the BMC names none.
+    pub(super) fn describe_for_all(&self) -> String {
+        format!("each port {}", self.place.conflicts().join(", and "))
+    }
+
     /// Returns the PCI address of the port's adapter, without its function.
     pub(super) fn adapter(&self) -> &str {
         self.slot.split(['.', '/']).next().unwrap_or_default()

@@ -15,6 +15,7 @@ use types::{
 use super::{
     place::{Cable, Place},
     port::Port,
+    serials::AdapterSerials,
 };
 use crate::records::{End, Finding, FindingId, HostRecord, Repair, Stored, Times, TypedFinding};
 
@@ -49,23 +50,6 @@ impl MissingPort {
     #[must_use]
     pub fn name(&self) -> String {
         format!("InfiniBand port {} in {}", self.guid, self.slot)
-    }
-}
-
-/// The serial numbers of a host's adapters, as its BMC shows them. The default lets the next reading set them.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(default)]
-pub(super) struct AdapterSerials {
-    /// The BMC has shown these while no port was in doubt.
-    pub(super) known: Vec<String>,
-    /// Its last reading has others in place of these.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub(super) replaced: Vec<String>,
-}
-
-impl AdapterSerials {
-    pub(super) fn is_empty(&self) -> bool {
-        self.known.is_empty()
     }
 }
 
@@ -118,8 +102,9 @@ impl HostPorts {
         let spare_slots = Vec::from_iter(
             self.ports.iter().filter(|port| port.is_spare && !port.was_linked()).map(|port| port.slot.clone()),
         );
+        let present = self.ports.iter().filter(|port| !port.is_gone).map(|port| port.guid);
+        self.serials.follow_inventory(BTreeSet::from_iter(present) == reported.iter().map(|port| port.guid).collect());
         self.note_losses(&reported);
-        self.serials = AdapterSerials::default();
 
         let mut newcomers = Vec::new();
         for mut port in reported {

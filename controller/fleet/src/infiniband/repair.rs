@@ -13,7 +13,7 @@ use types::{
 use super::{
     place::{Cable, Stranger},
     port::{Link, Port},
-    ports::{AdapterSerials, HostPorts},
+    ports::HostPorts,
 };
 
 /// Why a GUID cannot be put into a slot.
@@ -36,7 +36,10 @@ impl HostPorts {
         let is_mixed_up = |port: &&Port| {
             port.place.is_in_doubt() || (port.place.stranger.is_some() && matches!(port.link, Link::Active(_)))
         };
-        let all = Vec::from_iter(self.ports.iter().filter(is_mixed_up).map(Port::describe_conflicts));
+        let (by_serial, others): (Vec<_>, Vec<_>) =
+            self.ports.iter().filter(is_mixed_up).partition(|port| port.place.is_doubted_only_by_serial());
+        let mut all = Vec::from_iter(by_serial.first().map(|port| port.describe_for_all()));
+        all.extend(others.into_iter().map(Port::describe_conflicts));
         if all.is_empty() { None } else { Some(all.join("; ")) }
     }
 
@@ -101,7 +104,7 @@ impl HostPorts {
     pub fn confirm_adapters(&mut self) -> Vec<String> {
         let mut said = Vec::from_iter(self.ports.iter_mut().filter_map(confirm));
         if !said.is_empty() {
-            self.serials = AdapterSerials::default();
+            self.serials.confirm();
         }
         for port in self.ports.iter_mut().filter(|port| port.is_own() && !port.place.is_stranger_unsure) {
             if let Some(Stranger { guid, cable }) = port.place.stranger {
@@ -135,7 +138,7 @@ impl HostPorts {
             }
             let said = confirm(own);
             if said.is_some() {
-                self.serials = AdapterSerials::default();
+                self.serials.confirm();
             }
             return Ok(said);
         }
@@ -209,7 +212,7 @@ impl HostPorts {
             new.surplus.extend(former.keys());
         }
         self.ports.push(new);
-        self.serials = AdapterSerials::default();
+        self.serials.accept_other_adapters();
         self.drop_gone();
         self.sort();
         Some(format!("{guid} is the port in {slot}{replaced}"))

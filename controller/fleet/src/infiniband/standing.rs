@@ -184,7 +184,11 @@ impl<'a> Standing<'a> {
                 conflicts.push(format!("{} is {owner}'s", port.name()));
             }
             let with_name = |remark: String| format!("{} {remark}", port.name());
-            conflicts.extend(port.place.conflicts().into_iter().map(with_name));
+            if !port.place.is_doubted_only_by_serial() {
+                conflicts.extend(port.place.conflicts().into_iter().map(with_name));
+            } else if !conflicts.contains(&port.describe_for_all()) {
+                conflicts.push(port.describe_for_all());
+            }
             recabled.extend(port.place.recabling().map(with_name));
         }
         rules::Infiniband {

@@ -247,6 +247,20 @@ fn a_replacement_whose_old_guid_has_left_cuts_no_other_port_off() {
 }
 
 #[test]
+fn a_change_of_serials_is_noticed_right_after_a_witness() {
+    let guid = Guid::new(0xa).unwrap();
+    let mut host = HostPorts::default();
+    host.take_inventory(vec![port(guid)]);
+    for (serial, is_in_doubt) in [("MT1", false), ("MT2", true), ("MT3", true), ("MT3", false), ("MT4", true)] {
+        host.take_serials(&[Some(serial.to_owned())]);
+        host.doubt_replaced_adapters(|_| true);
+        assert_eq!(host.ports[0].place.is_in_doubt(), is_in_doubt, "{serial}");
+        host.confirm_adapters();
+        host.take_inventory(vec![port(guid)]);
+    }
+}
+
+#[test]
 fn a_port_that_was_stored_on_a_foreign_cable_is_in_doubt() {
     let stored = r#"{"cable":{"switch":1,"port":1},"former_cable":{"switch":1,"port":9},
         "foreign":{"cable":{"switch":1,"port":2},"host":"host-2"}}"#;

@@ -102,7 +102,11 @@ async fn a_guid_that_was_on_another_hosts_cable_has_no_key_until_an_operator_has
     assert_eq!(site.keys(1).await, [NO_KEY, RED]);
     assert!(site.alerts(1).await[0].ends_with("of host-2"));
     assert!(site.alerts(2).await.concat().contains("has had the GUID 0x0002c90300000101 on its cable"));
-    assert!(site.details(&id).await.ends_with("InfiniBand is down on 1 of 2 ports: 0002c90300000101"));
+    let details = site.details(&id).await;
+    assert!(
+        details.ends_with("down on 1 of 2 ports: 0002c90300000101 (the site has to check its adapters)"),
+        "{details}"
+    );
 
     // Neither a restart, nor a lost link, nor an agent that reports no cables brings the key back.
     site.driver = Infiniband::of(&site.app).unwrap();

@@ -23,7 +23,7 @@ fn no_fabric() -> OpError {
 }
 
 impl Operations {
-    pub(super) fn fabric_settings(&self) -> Result<&FabricSettings, OpError> {
+    pub(in crate::ops) fn fabric_settings(&self) -> Result<&FabricSettings, OpError> {
         self.queries.switches().fabric.as_deref().ok_or_else(no_fabric)
     }
 

@@ -191,7 +191,14 @@ pub(in crate::ops) fn link_trouble(status: &forge::InstanceInfinibandStatus, rec
         ports.iter().filter(|port| port.lid == u32::from(NO_LID)).map(|port| port.guid.as_deref().unwrap_or("missing")),
     );
     if !down.is_empty() {
-        return Some(format!("InfiniBand is down on {} of {} ports: {}", down.len(), ports.len(), down.join(", ")));
+        let is_in_doubt = HostPorts::of(record).ports.iter().any(|port| port.place.is_in_doubt());
+        let cause = if is_in_doubt { " (the site has to check its adapters)" } else { "" };
+        return Some(format!(
+            "InfiniBand is down on {} of {} ports: {}{cause}",
+            down.len(),
+            ports.len(),
+            down.join(", ")
+        ));
     }
     if !ports.is_empty() && !HostPorts::of(record).fabric.fault.is_empty() {
         return Some("the state of its InfiniBand ports is not known".to_owned());

@@ -20,7 +20,13 @@ impl Operations {
         let standings = hosts.map(|host| Standing::of(host, self.queries.switches()));
         let [Some(from), Some(to)] = &standings else { return Err(OpError::Internal("the fabric is gone".to_owned())) };
         let cut_off = hosts.iter().zip([from, to]).find(|(_, standing)| standing.is_cut_off);
-        let shared = from.asked.values().find(|id| to.asked.values().any(|other| other == *id));
+        // A port in doubt has no key.
+        let [joined_by_from, joined_by_to] = [from, to].map(|one| {
+            let trusted = one.stored.ports.iter().filter(|port| !port.place.is_in_doubt());
+            Vec::from_iter(trusted.filter_map(|port| one.asked.get(&port.guid)))
+        });
+        let shared = joined_by_from.iter().find(|id| joined_by_to.contains(id));
+        let asks_for_same = from.asked.values().any(|id| to.asked.values().any(|other| other == id));
         let shared = shared.and_then(|id| site.partitions.get(&id.to_string()).pop());
         let has = |standing: &Standing<'_>, opening| {
             standing.stored.ports.iter().any(|port| port.openings.contains(&opening))
@@ -44,12 +50,15 @@ impl Operations {
                 format!("the fabric shows both with the key {key}, which is outside the site's pool"),
             ),
             (_, _, Some((host, _))) => (false, "quarantine", format!("{} is cut off", host.host.name)),
+            _ if asks_for_same => {
+                (false, "partitions", "their partition lacks ports whose adapters may be mixed up".to_owned())
+            }
             (None, None, None) => (false, "partitions", "they share no partition".to_owned()),
         };
         let is_changing = |one: &Standing<'_>| {
             let is_unread = !one.stored.ports.is_empty() && !one.stored.fabric.fault.is_empty();
-            is_unread
-                || one.stored.ports.iter().any(|port| one.is_surplus(port) || (one.is_pending(port) && !one.is_cut_off))
+            let is_joining = |port| one.is_pending(port) && !one.is_cut_off && !port.place.is_in_doubt();
+            is_unread || one.stored.ports.iter().any(|port| one.is_surplus(port) || is_joining(port))
         };
         let reason = match hosts.iter().zip([from, to]).find(|(_, standing)| is_changing(standing)) {
             Some((host, _)) => format!("{reason}, but the fabric has not confirmed that for {}", host.host.name),

@@ -121,9 +121,8 @@ impl Operations {
 
     /// The partners come second, because their doubts last only as long as one of the first.
     async fn doubt_ports(&self, caller: &Caller, lacking: &LackingKeys) -> Result<(), OpError> {
-        let Some(first) = lacking.doubts.first() else { return Ok(()) };
         let now = Timestamp::now();
-        for some in lacking.doubts.chunks(DOUBTS_PER_COMMIT) {
+        for some in lacking.doubts.chunks(DOUBTS_PER_COMMIT).chain(lacking.to_compare.chunks(DOUBTS_PER_COMMIT)) {
             let mut tx = self.begin_step(caller).await?;
             for doubt in some {
                 change_ports(&mut tx, &doubt.host, |ports| ports.doubt_after_restore(doubt.guid, doubt.key, now))
@@ -131,6 +130,7 @@ impl Operations {
             }
             tx.commit().await?;
         }
+        let Some(first) = lacking.doubts.first() else { return Ok(()) };
         for some in lacking.partners.chunks(DOUBTS_PER_COMMIT) {
             let mut tx = self.begin_step(caller).await?;
             for (host, guids) in some {
