@@ -145,6 +145,10 @@ pub const CONFIG_TAG: &str = "config-tag";
 /// Other agents get the walls as overrides.
 #[cfg(feature = "messages")]
 pub const READS_WALLS: &str = "reads-walls";
+/// Metadata of a poll's response, with any value: the DPU is fenced, and gets only a quarantine. Its agent keeps the
+/// configuration from before that, and adds it to its reports, because the site's database may lack that instance.
+#[cfg(feature = "messages")]
+pub const FENCED: &str = "fenced";
 
 /// Metadata of a complete [`forge::ManagedHostNetworkConfigResponse`], with any value: the controller serves
 /// `WatchNetworkConfig`. Agents do not call it without this, as older controllers would log each call as refused.

@@ -195,7 +195,10 @@ impl Agent {
         self.metadata.follow(&fetched.instruction);
         self.metadata.connect(&mut self.site);
         self.metadata.serve(self.dpu.verified_versions());
-        let is_refused = matches!(fetched.instruction, Instruction::KeepLast);
+        let is_refused = matches!(fetched.instruction, Instruction::KeepLast) || self.site.is_fenced();
+        if matches!(fetched.instruction, Instruction::Config(_)) {
+            crate::state::keep_evidence(&self.settings.state_dir, self.site.is_fenced());
+        }
         self.follow(fetched.instruction).await;
         if !self.container.is_away() && self.change_hbn(fetched.reachable).await {
             // A change takes time, in which HBN may have started anew.

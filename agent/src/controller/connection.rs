@@ -37,6 +37,8 @@ pub(super) struct Controller {
     connections: u64,
     /// Whether the last complete configuration came with an offer of notifications; `None` before the first.
     pub(super) notifies: Option<bool>,
+    /// The last configuration came with the word that this DPU is fenced.
+    pub(super) is_fenced: bool,
     pub(super) own: Option<OwnCertificate>,
     /// The last configuration, if it came with a tag: the controller does not send it again.
     pub(super) tagged: Option<(AsciiMetadataValue, Box<ManagedHostNetworkConfigResponse>)>,
@@ -83,6 +85,7 @@ impl Controller {
             connection: None,
             connections: 0,
             notifies: None,
+            is_fenced: false,
             own,
             tagged: None,
         }

@@ -100,6 +100,7 @@ impl Controller {
         &mut self,
         response: tonic::Response<ManagedHostNetworkConfigResponse>,
     ) -> Box<ManagedHostNetworkConfigResponse> {
+        self.is_fenced = response.metadata().contains_key(proto::FENCED);
         let tag = response.metadata().get(proto::CONFIG_TAG).cloned();
         if let Some((_, known)) = self.tagged.as_ref().filter(|(known, _)| Some(known) == tag.as_ref()) {
             return known.clone();

@@ -28,6 +28,8 @@ pub(crate) struct Sentry {
     /// One more `NotFound` isolates the host.
     pub(super) isolates_at_once: bool,
     pub(super) heard: Option<Response>,
+    /// That came with the word that this DPU is fenced.
+    pub(super) is_fenced: bool,
 }
 
 impl Sentry {
@@ -69,6 +71,7 @@ impl Sentry {
         let call = network_config(client, request_of(&self.id, self.runs.as_ref()));
         match bounded(self.call_limit, call).await {
             Ok(response) => {
+                self.is_fenced = response.metadata().contains_key(proto::FENCED);
                 let config = Box::new(response.into_inner());
                 if is_quarantine(&config) {
                     self.heard = Some(Response::Config(config.clone()));

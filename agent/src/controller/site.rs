@@ -89,13 +89,21 @@ impl Site {
             period,
             isolates_at_once: self.isolation.is_one_short(),
             heard: None,
+            is_fenced: false,
         }
     }
 
     /// Takes the stream back, and the cut-off that the sentry has heard of, if any.
     pub(crate) fn relieve(&mut self, sentry: Sentry) -> Option<Fetched> {
         self.subscription = sentry.subscription;
-        sentry.heard.map(|response| self.take(response, Ok(())))
+        let heard = sentry.heard?;
+        self.controller.is_fenced = sentry.is_fenced;
+        Some(self.take(heard, Ok(())))
+    }
+
+    /// Returns true if the last configuration was the quarantine for a fenced DPU.
+    pub(crate) fn is_fenced(&self) -> bool {
+        self.controller.is_fenced
     }
 
     /// A client for the controller's builds of the agent.

@@ -10,6 +10,22 @@ use super::intent::IntentFile;
 /// A larger configuration is not reported, because the controller could refuse the whole report for its size.
 const MAX_CONFIG_BYTES: usize = 1 << 20;
 
+/// Keeps the last intent before the quarantine of a fenced DPU replaces it, since no database may have its instance. Any
+/// other configuration ends that.
+pub(crate) fn keep_evidence(state_dir: &Path, is_fenced: bool) {
+    let evidence = IntentFile::before_quarantine(state_dir);
+    if !is_fenced && evidence.exists() {
+        evidence.discard();
+    }
+    if is_fenced
+        && !evidence.exists()
+        && let Ok(Some(intent)) = IntentFile::new(state_dir).read()
+        && let Err(error) = evidence.write(&intent)
+    {
+        tracing::error!("the configuration from before the quarantine cannot be kept in the state directory: {error}");
+    }
+}
+
 /// Returns what the stored configurations use, or `None` if the DPU has none. The lists can repeat an entry.
 pub(crate) fn holdings(state_dir: &Path) -> Option<DpuHoldings> {
     let last = IntentFile::new(state_dir).last_config()?;
@@ -20,11 +36,15 @@ pub(crate) fn holdings(state_dir: &Path) -> Option<DpuHoldings> {
         add(&mut holdings, &running.config);
     }
     add(&mut holdings, &last.config);
-    holdings.filters = Some(filters(
-        &last.config,
-        running.as_ref().map(|running| -> &ManagedHostNetworkConfigResponse { &running.config }),
-    ));
-    holdings.config = for_adoption(last.config);
+    let mut filters = filters(&last.config, running.as_ref().map(|running| &running.config));
+    let mut config = last.config;
+    if let Some(before) = IntentFile::before_quarantine(state_dir).last_config() {
+        add(&mut holdings, &before.config);
+        filters.interfaces.clone_from(&before.config.tenant_interfaces);
+        config = before.config;
+    }
+    holdings.filters = Some(filters);
+    holdings.config = for_adoption(config);
     Some(holdings)
 }
 
@@ -97,6 +117,23 @@ mod tests {
         assert!(for_adoption(ManagedHostNetworkConfigResponse { asn: 7, ..Default::default() }).is_empty());
         let vni_device = "x".repeat(MAX_CONFIG_BYTES);
         assert!(for_adoption(ManagedHostNetworkConfigResponse { vni_device, ..rented }).is_empty());
+    }
+
+    #[test]
+    fn a_fenced_dpu_reports_its_instance_from_before_a_quarantine_until_it_is_no_longer_fenced() {
+        let directory = tempfile::tempdir().unwrap();
+        let follow = |config: &ManagedHostNetworkConfigResponse, is_fenced| {
+            keep_evidence(directory.path(), is_fenced);
+            IntentFile::new(directory.path()).write(&Intent::config(Box::new(config.clone()))).unwrap();
+            let reported = holdings(directory.path()).unwrap();
+            (!reported.config.is_empty(), reported.filters.unwrap().is_quarantined)
+        };
+        let rented = ManagedHostNetworkConfigResponse { instance: Some(Default::default()), ..Default::default() };
+        let blocked = ManagedHostNetworkConfig { quarantine_state: Some(Default::default()), ..Default::default() };
+        let quarantine = ManagedHostNetworkConfigResponse { managed_host_config: Some(blocked), ..Default::default() };
+        assert_eq!(follow(&rented, false), (true, false));
+        assert_eq!([true, true, false].map(|is_fenced| follow(&quarantine, is_fenced).0), [true, true, false]);
+        assert!(follow(&quarantine, true).1);
     }
 
     #[test]

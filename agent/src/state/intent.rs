@@ -108,6 +108,11 @@ impl IntentFile {
         Self(state_dir.join("applied/intent.pb"))
     }
 
+    /// The file for the intent that a fenced DPU had before its quarantine.
+    pub(super) fn before_quarantine(state_dir: &Path) -> Self {
+        Self(state_dir.join("before-quarantine.pb"))
+    }
+
     /// The file for an intent with the underlay and the templates that have run last.
     pub(crate) fn of_underlay(state_dir: &Path) -> Self {
         Self(state_dir.join("applied/underlay.pb"))

@@ -130,6 +130,9 @@ pub(crate) async fn run(command: DpuCommand, mut controller: Controller, format:
                                 "{host} may run a tenant's system, so it stays quarantined: `sitectl host show {host}` says until when"
                             )
                         }
+                        Ok(_) if has_fenced_dpu(&mut controller, id.as_str()).await => format!(
+                            "{host} has a fenced DPU, which blocks its traffic until you adopt its instance or accept the DPU"
+                        ),
                         Ok(_) => format!("the DPUs of {host} permit its traffic again once they have applied it"),
                         Err(error) => {
                             format!("your quarantine of {host} has ended, but the host cannot be read: {error}")
@@ -281,6 +284,13 @@ fn version(applied: &str, desired: &str) -> String {
         _ if number(applied) == number(desired) => format!("{applied} -> {desired}"),
         _ => format!("{} -> {}", or_none(applied), or_none(desired)),
     }
+}
+
+/// Only a fenced DPU has effects of its acceptance.
+async fn has_fenced_dpu(controller: &mut Controller, host: &str) -> bool {
+    let request = proto::site::ListDpusRequest { host: host.to_owned(), ..Default::default() };
+    let listed = controller.site.list_dpus(request).await;
+    listed.is_ok_and(|listed| listed.get_ref().dpus.iter().any(|dpu| !dpu.accept_effects.is_empty()))
 }
 
 #[cfg(test)]

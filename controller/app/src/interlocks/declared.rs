@@ -10,6 +10,7 @@ use super::{
     retirement::Retirement,
     tenancy::{RETURN, Tenancy},
     unknown_tenant::FENCED_QUARANTINE,
+    witness::Served,
 };
 use crate::{bmc_identity, findings, firmware, power, supernics};
 
@@ -19,6 +20,7 @@ pub(crate) const DECLARED_FINDINGS: &[Declaration] = &[
     Declaration::of(&RETURN),
     Declaration::of(&LOST_HAND_OVER),
     Declaration::of(&FENCED_QUARANTINE),
+    Declaration::of(&Served::BEFORE_QUARANTINE),
     Declaration::of(&OTHER_INSTANCE),
     Declaration::of(&LOST_RELEASE),
     Declaration::of(&OperatorPass::FINDING),

@@ -45,6 +45,7 @@ mod tenancy;
 pub(crate) mod tenant_system;
 mod unknown_tenant;
 mod unreadable;
+mod witness;
 
 pub(crate) use check::{Circumstances, Permitted, Refusal, check, hand_over_hold, tenant_hold};
 pub(crate) use custody::{Custody, Possession, Stage, may_have_booted_for_tenant, tenancy_facts};
@@ -63,3 +64,4 @@ pub(crate) use unknown_tenant::{
     Doubt, FENCED_QUARANTINE, has_reported_since, is_doubt_settled, is_quarantine_for_fenced, unknown_tenant_risk,
 };
 pub(crate) use unreadable::Unreadable;
+pub(crate) use witness::{Served, is_contradicted, is_refused_as_fenced};

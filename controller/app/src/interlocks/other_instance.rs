@@ -16,6 +16,8 @@ use fleet::{
     declared::{End, Repair, Stored, Times},
 };
 
+use super::Served;
+
 /// The host's DPUs have served another instance than the database's, or have shown that it has ended.
 pub(crate) const OTHER_INSTANCE: TypedFinding<bool> =
     TypedFinding::declare(Stored::plain(FindingId::OTHER_INSTANCE), Repair::SetFlag, Times::None, End::Instance);
@@ -28,7 +30,7 @@ pub(crate) const LOST_RELEASE: TypedFinding<bool> =
 pub(crate) fn lost_instance(record: &HostRecord) -> Option<InstanceId> {
     let own = record.instance.as_ref().map(|instance| instance.id);
     let fenced = record.dpus.iter().filter(|dpu| record.numbers_of(&dpu.id).held.is_some());
-    fenced.filter_map(|dpu| record.observations.get(&dpu.id)?.instance).find(|served| Some(*served) != own)
+    fenced.filter_map(|dpu| Served::by(record, &dpu.id).instance).find(|served| Some(*served) != own)
 }
 
 /// Returns true if the database's instance is no longer on the host, whether or not another one has followed it.
@@ -54,6 +56,7 @@ pub(crate) fn has_instance_ended(record: &HostRecord) -> bool {
         return false;
     };
     // A poll can fence a DPU before it has reported what it runs.
-    let report = record.observations.get(&primary.id).filter(|seen| seen.observed_network_version == Some(later));
-    record.instance.is_some() && !record.host.use_admin_network && report.is_some_and(|seen| seen.instance.is_none())
+    let served = Served::by(record, &primary.id);
+    let serves_nobody = served.network_version == Some(later) && served.instance.is_none();
+    record.instance.is_some() && !record.host.use_admin_network && serves_nobody
 }

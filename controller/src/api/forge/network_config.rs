@@ -40,6 +40,9 @@ impl ForgeService {
         if notifier.is_some() {
             response.metadata_mut().insert(proto::NOTIFIES, MetadataValue::from_static("1"));
         }
+        if self.ops.is_fenced(&id) {
+            response.metadata_mut().insert(proto::FENCED, MetadataValue::from_static("1"));
+        }
         let tag = tag.try_into().map_err(|_| Status::internal("the tag of a configuration is not ASCII"))?;
         response.metadata_mut().insert(proto::CONFIG_TAG, tag);
         Ok(response)

@@ -433,6 +433,81 @@ async fn a_quarantine_gives_a_fenced_dpu_nothing_of_an_instance_that_has_ended()
 }
 
 #[tokio::test]
+async fn a_quarantine_before_a_dpus_first_report_brings_no_ended_instance_back_and_loses_no_later_one() {
+    for (has_former_tenant, has_later_tenant) in [(true, false), (true, true), (false, true)] {
+        let site = free_site(1).await;
+        let vpc = site.create_vpc().await;
+        let ended = if has_former_tenant { Some(rent(&site, 1, &vpc).await) } else { None };
+        let backup = Backup::of(&site).await;
+        if let Some(ended) = &ended {
+            end(&site, 1, ended).await;
+        }
+        let later = if has_later_tenant { Some(rent(&site, 1, &vpc).await) } else { None };
+        let (site, reports) = backup.restore(site, 1).await;
+        let operations = site.app.operations();
+        let operator = Caller::new(Role::Operator, None);
+        operations.set_quarantine(&operator, &host(1), None).await.unwrap();
+
+        let network = reports[0].network_config_version.as_ref().map(|version| version.parse().unwrap());
+        let mut poll = ConfigPoll::default();
+        poll.running.network = network;
+        for _ in 0..2 {
+            assert!(operations.dpu_config(&operator, &dpu(1, 0), poll).await.is_err(), "it has to report first");
+        }
+        for report in reports {
+            site.report(report).await.unwrap();
+        }
+        for place in 0..DPUS {
+            let config = config_of(&site, 1, place).await;
+            assert!(config.instance_id.is_none() && config.managed_host_config.unwrap().quarantine_state.is_some());
+        }
+        site.acknowledge_all(1).await;
+        if has_former_tenant {
+            assert!(accept(&site).await.unwrap_err().message().contains("has ended since the backup"));
+        }
+        adopt_all(&site, usize::from(has_later_tenant)).await;
+        let config = config_of(&site, 1, 0).await;
+        assert_eq!(config.instance_id, later);
+        assert!(config.managed_host_config.unwrap().quarantine_state.is_some());
+    }
+}
+
+#[tokio::test]
+async fn a_quarantined_instance_is_adopted_after_a_second_restore_and_stays_in_quarantine() {
+    for does_agent_keep_config in [true, false] {
+        let site = free_site(1).await;
+        let vpc = site.create_vpc().await;
+        let ended = rent(&site, 1, &vpc).await;
+        let backup = Backup::of(&site).await;
+        end(&site, 1, &ended).await;
+        let later = rent(&site, 1, &vpc).await;
+        let (site, first_reports) = backup.restore(site, 1).await;
+        for report in &first_reports {
+            site.report(report.clone()).await.unwrap();
+        }
+        site.app.operations().set_quarantine(&Caller::new(Role::Operator, None), &host(1), None).await.unwrap();
+
+        let (site, reports) = backup.restore(site, 1).await;
+        for (mut report, first) in reports.into_iter().zip(first_reports) {
+            if does_agent_keep_config {
+                report.holdings = first.holdings;
+            }
+            let filters = forge::DpuFilters { is_quarantined: true, ..Default::default() };
+            report.holdings.as_mut().unwrap().filters = Some(filters);
+            site.report(report).await.unwrap();
+        }
+        adopt_all(&site, usize::from(does_agent_keep_config)).await;
+        if !does_agent_keep_config {
+            site.release(&ended).await.unwrap();
+            accept(&site).await.unwrap();
+        }
+        let config = config_of(&site, 1, 0).await;
+        assert_eq!(config.instance_id, does_agent_keep_config.then_some(later));
+        assert!(config.managed_host_config.unwrap().quarantine_state.is_some());
+    }
+}
+
+#[tokio::test]
 async fn a_cleaning_begins_again_after_a_restore_but_only_once_the_dpus_have_reported() {
     let site = ManagedSite::start(1, "WaitingForCleanup/CreateBossVolume/CreateBossVolume").await;
     let (site, reports) = Backup::of(&site).await.restore(site, 1).await;

@@ -2,18 +2,21 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use fleet::{IbPartition, IbPartitionId, infiniband::Standing};
+use fleet::{IbPartition, IbPartitionId, infiniband::Standing, network::Claims};
 use proto::{ConfigVersion, forge};
 use types::infiniband::PKey;
 
 use super::adoption::{Adoption, refusal};
-use crate::{infiniband::keys_by_port, ops::error::OpError};
+use crate::{
+    infiniband::{freed_keys, keys_by_port, next_key},
+    ops::error::OpError,
+};
 
 impl Adoption<'_> {
     /// Makes the partitions that the database lacks. It refuses unless each port would keep the key that it has.
     pub(super) async fn restore_partitions(&mut self) -> Result<(), OpError> {
-        let known = self.tx.partitions().await?;
         for (id, keys) in self.keys_by_partition().await? {
+            let known = self.tx.partitions().await?;
             let key = keys.first().copied();
             if keys.len() > 1 {
                 return Err(refusal(format!(
@@ -31,9 +34,10 @@ impl Adoption<'_> {
                 }
                 continue;
             }
-            let key = key.ok_or_else(|| {
-                refusal(format!("no port shows the key of its InfiniBand partition {id}: adopt another member first"))
-            })?;
+            let key = match key.or_else(|| self.key_of_other_members(id)) {
+                Some(key) => key,
+                None => self.new_key(id, &known).await?,
+            };
             if let Some(holder) = known.iter().find(|partition| partition.pkey == key) {
                 return Err(refusal(format!(
                     "the InfiniBand key {key} belongs to partition `{}` of {}, and its ports keep that key: the instance \
@@ -50,6 +54,36 @@ impl Adoption<'_> {
         Ok(())
     }
 
+    /// Returns the key that the fabric shows on a port of any other reported instance in a partition.
+    fn key_of_other_members(&self, partition: IbPartitionId) -> Option<PKey> {
+        let switches = self.ops.queries.switches();
+        let on_ports = keys_by_port(&*self.ops.fabric.last_complete_report()?, switches.fabric.as_ref()?.pool);
+        self.reports.values().flatten().find_map(|other| {
+            let record = self.cache.host(&other.host)?;
+            let standing = Standing::of(&record, switches)?;
+            let interfaces = &other.config.infiniband.as_ref()?.ib_interfaces;
+            let members = interfaces.iter().filter(|interface| partition_of(interface) == Some(partition));
+            let mut ports = members.filter_map(|interface| standing.stored.named_by(interface));
+            ports.find_map(|port| on_ports.get(&port.guid.number())?.first().copied())
+        })
+    }
+
+    /// Returns a free key for a partition whose former key the host's quarantine has taken from its ports.
+    async fn new_key(&mut self, partition: IbPartitionId, known: &[IbPartition]) -> Result<PKey, OpError> {
+        let record = self.tx.host_record(&self.reported.host).await?;
+        if !record.is_quarantined() && self.reported.quarantine.is_none() {
+            return Err(refusal(format!(
+                "no port shows the key of its InfiniBand partition {partition}: adopt another member first"
+            )));
+        }
+        let claims = Claims::from_iter(self.ops.fabric.claims_with(known));
+        let pool = self.ops.fabric_settings()?.pool;
+        let key = next_key(pool, &claims, &freed_keys(self.tx).await?);
+        let key = key.ok_or_else(|| refusal(format!("all InfiniBand keys from {pool} are in use")))?;
+        self.lost.push(format!("the key of its InfiniBand partition, which is now {key}"));
+        Ok(key)
+    }
+
     /// Returns the keys that the fabric shows on the ports of each partition that the instance asks for.
     async fn keys_by_partition(&mut self) -> Result<BTreeMap<IbPartitionId, BTreeSet<PKey>>, OpError> {
         let mut keys: BTreeMap<IbPartitionId, BTreeSet<PKey>> = BTreeMap::new();
@@ -62,12 +96,15 @@ impl Adoption<'_> {
         let report = report.ok_or_else(|| refusal("InfiniBand has not been read yet: see `sitectl ib status`"))?;
         let on_ports = keys_by_port(&report, settings.pool);
         for interface in interfaces {
-            let id = interface.ib_partition_id.as_ref().and_then(|id| id.value.parse().ok());
-            let id = id.ok_or_else(|| refusal("an InfiniBand interface names no partition"))?;
+            let id = partition_of(interface).ok_or_else(|| refusal("an InfiniBand interface names no partition"))?;
             let port = standing.stored.named_by(interface).filter(|port| port.taken_by.is_none());
             let port = port.ok_or_else(|| refusal("the backup lacks an InfiniBand port that the instance uses"))?;
             keys.entry(id).or_default().extend(on_ports.get(&port.guid.number()).into_iter().flatten());
         }
         Ok(keys)
     }
+}
+
+fn partition_of(interface: &forge::InstanceIbInterfaceConfig) -> Option<IbPartitionId> {
+    interface.ib_partition_id.as_ref()?.value.parse().ok()
 }

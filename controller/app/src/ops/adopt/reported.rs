@@ -14,7 +14,7 @@ use proto::{
 };
 use types::Timestamp;
 
-use crate::ops::context::Operations;
+use crate::{interlocks::Served, ops::context::Operations};
 
 /// The rules with which a boot service opens the way to itself have these ids, whatever its address was.
 const BOOT_RULE_IDS: [&str; 3] = ["site-metadata", "site-boot", "site-installer"];
@@ -76,7 +76,7 @@ impl Operations {
         let wishes = config.network.clone().unwrap_or_default().interfaces;
         let mut dpus = vec![(primary.clone(), first)];
         for dpu in record.dpus.iter().filter(|dpu| !dpu.primary()) {
-            let serves_any = record.observations.get(&dpu.id).is_some_and(|seen| seen.instance.is_some());
+            let serves_any = Served::by(record, &dpu.id).instance.is_some();
             if serves_any || wishes.iter().any(|wish| position_of(wish) == dpu.position) {
                 let other = self.reported_config(record, dpu)?;
                 if other.instance.as_ref() != Some(&sent) {
@@ -97,6 +97,11 @@ impl Operations {
             return Err(CHANGING.to_owned());
         }
         let mut quarantines = dpus.iter().filter_map(|(_, it)| it.managed_host_config.clone()?.quarantine_state);
+        let has_lost_quarantine = dpus.iter().any(|(dpu, _)| Served::by(record, &dpu.id).has_lost_quarantine);
+        let quarantine = match quarantines.next() {
+            Some(state) => Some(Quarantine { reason: state.reason }),
+            None => has_lost_quarantine.then_some(Quarantine { reason: None }),
+        };
         // An instance that has never had extension services has the time of its creation in their version.
         let first_version: ConfigVersion = parsed("version", &sent.dpu_extension_service_version)?;
         Ok(ReportedInstance {
@@ -109,25 +114,31 @@ impl Operations {
             config_version: parsed("version", &sent.config_version)?,
             network_version: parsed("version", &sent.network_config_version)?,
             created_at: Timestamp::from_micros(first_version.micros()).min(Timestamp::now()),
-            quarantine: quarantines.next().map(|state| Quarantine { reason: state.reason }),
+            quarantine,
             lacks_image: dpus.iter().any(|(_, config)| config.relay_boot),
             ports,
             dpus,
         })
     }
 
+    /// Says why the instance that a host's DPUs report in full cannot be adopted, whatever the site has.
+    pub(in crate::ops) fn why_never_adoptable(&self, record: &HostRecord) -> Option<String> {
+        self.reported_on(record).ok()?.check_lasts(record).err()
+    }
+
     /// Returns the last configuration of a fenced DPU, if the DPU says that it runs that.
     fn reported_config(&self, record: &HostRecord, dpu: &Dpu) -> Result<DpuConfig, String> {
         let name = &dpu.name;
         let enforced = self.store.with_holdings(|table| table.of(&dpu.id)?.enforced.clone());
-        let seen = record.observations.get(&dpu.id).filter(|_| record.numbers_of(&dpu.id).held.is_some());
-        let Some((enforced, seen)) = enforced.zip(seen) else {
+        let has_reported = record.observations.contains_key(&dpu.id) && record.numbers_of(&dpu.id).held.is_some();
+        let Some(enforced) = enforced.filter(|_| has_reported) else {
             return Err(format!(
                 "{name} has not reported what it runs: wait a minute, and see `sitectl dpu show {name}`. NICo's agent \
                  never reports that"
             ));
         };
-        if seen.instance.is_none() {
+        let served = Served::by(record, &dpu.id);
+        if served.instance.is_none() {
             return Err(format!("the host's DPUs disagree: {name} serves no instance"));
         }
         let config = enforced.config().ok_or_else(|| {
@@ -135,8 +146,8 @@ impl Operations {
                 "{name} does not report its whole configuration: its agent is older than 0.7.0, or that is too large"
             )
         })?;
-        let runs = seen.observed_instance_version.map(|version| version.to_string());
-        let is_same_instance = config.instance_id == seen.instance.map(Into::into);
+        let runs = served.instance_version.map(|version| version.to_string());
+        let is_same_instance = config.instance_id == served.instance.map(Into::into);
         if !is_same_instance || runs.as_ref() != Some(&config.instance_network_config_version) {
             return Err(format!("{name} does not run its last configuration: see `sitectl dpu show {name}`"));
         }

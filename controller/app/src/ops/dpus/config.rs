@@ -13,7 +13,7 @@ use store::StoreError;
 use types::Timestamp;
 
 use crate::{
-    interlocks::is_quarantine_for_fenced,
+    interlocks::{Served, is_contradicted, is_refused_as_fenced},
     ops::{
         caller::{Caller, Permission},
         context::Operations,
@@ -43,8 +43,8 @@ pub struct DpuConfig {
 }
 
 impl Operations {
-    /// The configuration that a DPU has to run. It needs the database only for a DPU that is unknown or has to be
-    /// fenced.
+    /// The configuration that a DPU has to run. It needs the database only for a DPU that is unknown, has to be
+    /// fenced, or gets its first quarantine while it is fenced.
     ///
     /// # Errors
     /// [`OpError::NotFound`] only if the site is sure that the DPU does not belong to it.
@@ -61,7 +61,7 @@ impl Operations {
         let Some((record, dpu)) = record.as_ref().and_then(|record| Some((record, record.dpu(id)?))) else {
             return Err(self.unknown_dpu(id, poll.running).await);
         };
-        let mut held = record.numbers_of(id).held;
+        let held = record.numbers_of(id).held;
         if held.is_none()
             && let Some(found) = poll.running.never_assigned(&self.store, dpu, record, Timestamp::now())
         {
@@ -73,11 +73,24 @@ impl Operations {
                 fence(&mut tx, dpu, &found, &current, &self.queries).await?;
                 tx.commit().await?;
             }
-            held = Some(found);
+            return Err(fenced(id, &dpu.name, &found));
         }
-        if let Some(held) = held.filter(|_| !is_quarantine_for_fenced(record)) {
-            return Err(fenced(id, &dpu.name, &held));
+        let mut after_witness = None;
+        if let Some(held) = held {
+            if cache.current(id).is_none_or(|current| is_refused_as_fenced(&current, id)) {
+                return Err(fenced(id, &dpu.name, &held));
+            }
+            if Served::before_quarantine(record, id).is_none() || is_contradicted(record) {
+                Box::pin(self.note_what_fenced_dpu_serves(caller, dpu, poll.running)).await?;
+                let current = self.store.cached().await?.host_with_revision(id);
+                let current = current.filter(|(record, _)| !is_refused_as_fenced(record, id));
+                after_witness = Some(current.ok_or_else(|| fenced(id, &dpu.name, &held))?);
+            }
         }
+        let (record, revision) = match &after_witness {
+            Some((record, revision)) => (record, Some(*revision)),
+            None => (record, revision),
+        };
         let (networks, reads_walls) = (cache.networks(), poll.reads_walls);
         let (networks_revision, encode) = self.config_encoder(&cache, record, dpu, &networks, reads_walls)?;
         let revisions = (revision.unwrap_or_default(), networks_revision);
@@ -91,6 +104,13 @@ impl Operations {
             }
         };
         Ok(DpuConfig { encoded, tag })
+    }
+
+    /// Returns true if a DPU is fenced, so that a quarantine is the only configuration which it can have got.
+    #[must_use]
+    pub fn is_fenced(&self, id: &MachineId) -> bool {
+        let record = self.cached_now().and_then(|site| site.host_of_dpu(id));
+        record.is_some_and(|record| record.numbers_of(id).held.is_some())
     }
 
     /// The revision in which the networks of a DPU's configuration last changed, and a function that encodes it.

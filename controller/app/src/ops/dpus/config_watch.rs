@@ -7,7 +7,7 @@ use proto::MachineId;
 
 use super::config::config_tag;
 use crate::{
-    interlocks::is_quarantine_for_fenced,
+    interlocks::is_refused_as_fenced,
     ops::{
         caller::{Caller, Permission},
         context::Operations,
@@ -74,7 +74,7 @@ impl Operations {
         let unknown = || Refusal::UnknownDpu { paused: self.store.paused_since().is_some() };
         let (record, revision) = cache.host_with_revision(id).ok_or_else(unknown)?;
         let dpu = record.dpu(id).ok_or_else(unknown)?;
-        if record.numbers_of(id).held.is_some() && !is_quarantine_for_fenced(&record) {
+        if is_refused_as_fenced(&record, id) {
             return Err(Refusal::Fenced);
         }
         let networks = cache.networks();

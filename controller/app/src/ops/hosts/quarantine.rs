@@ -1,18 +1,20 @@
 //! Sets, shows and clears the quarantine of a host, which blocks all its traffic.
 
-use fleet::{HostRecord, Quarantine};
+use fleet::{Dpu, HostRecord, Quarantine};
 use proto::MachineId;
 use types::Timestamp;
 
 use crate::{
     interlocks::{
-        FENCED_QUARANTINE, OTHER_INSTANCE, is_instance_gone, lost_hand_over, tenant_system, unknown_tenant_risk,
+        FENCED_QUARANTINE, OTHER_INSTANCE, Served, is_contradicted, is_instance_gone, lost_hand_over, tenant_system,
+        unknown_tenant_risk,
     },
     ops::{
         caller::{Caller, Permission},
         context::{Change, Operations},
         error::OpError,
         fields::short_text,
+        restore::fencing::RunningVersions,
     },
 };
 
@@ -73,6 +75,39 @@ impl Operations {
         }
         Ok(record.quarantine())
     }
+
+    /// Stores what a fenced DPU serves before it gets its quarantine. The operator may have asked for that while the DPU was
+    /// silent, so the host's network is corrected by what the DPU shows.
+    pub(in crate::ops) async fn note_what_fenced_dpu_serves(
+        &self,
+        caller: &Caller,
+        dpu: &Dpu,
+        polled: RunningVersions,
+    ) -> Result<(), OpError> {
+        let now = Timestamp::now();
+        let mut tx = self.begin_even_if_paused(caller).await?;
+        tx.use_reserve(store::Reserve::All);
+        let record = tx.host_record(&dpu.host).await?;
+        if record.numbers_of(&dpu.id).held.is_none() {
+            return Ok(());
+        }
+        if Served::before_quarantine(&record, &dpu.id).is_none() {
+            let mut served = Served::by(&record, &dpu.id);
+            // A poll also names what its agent could not verify yet, but NICo's agent names nothing.
+            if polled.network.is_some() {
+                (served.instance, served.instance_version) = polled.instance.unzip();
+                served.network_version = polled.network;
+            }
+            tx.put_finding(&dpu.id, &Served::BEFORE_QUARANTINE.finding(&served, now)).await?;
+        }
+        let record = tx.host_record(&dpu.host).await?;
+        if let Some(quarantine) = &record.host.quarantine
+            && is_contradicted(&record)
+        {
+            store_quarantine(&mut tx, &record, quarantine, true).await?;
+        }
+        tx.commit().await
+    }
 }
 
 /// Stores an operator's quarantine. With `for_fenced`, the host's fenced DPUs get it too.
@@ -90,6 +125,29 @@ async fn begin_quarantine(
             host.name
         )));
     }
+    store_quarantine(tx, record, quarantine, for_fenced).await?;
+    if for_fenced {
+        tx.put_finding(&host.id, &FENCED_QUARANTINE.finding(&true, now)).await?;
+    }
+    if let Some(instance) = &record.instance {
+        if !record.is_quarantined() {
+            tx.note_instance(instance, "quarantined by the site's operators", "an operator", now).await?;
+        }
+        tx.tell_tenant(&instance.tenant, format!("quarantined instance {}", instance.id_and_name()));
+    }
+    tx.describe("quarantined the host");
+    Ok(())
+}
+
+/// Gives a host's network a new version with the quarantine, and with no instance that its DPUs contradict.
+async fn store_quarantine(
+    tx: &mut Change<'_>,
+    record: &HostRecord,
+    quarantine: &Quarantine,
+    for_fenced: bool,
+) -> Result<(), OpError> {
+    let now = Timestamp::now();
+    let host = &record.host;
     let mut use_admin_network = host.use_admin_network;
     // Only the DPUs' reports show a hand-over since the backup. On the admin network they would stop naming the instance,
     // and accepting them would then have its disks erased.
@@ -107,16 +165,6 @@ async fn begin_quarantine(
     if has_ended {
         tx.note_tenant_system(&host.id, now).await?;
     }
-    if for_fenced {
-        tx.put_finding(&host.id, &FENCED_QUARANTINE.finding(&true, now)).await?;
-    }
-    if let Some(instance) = &record.instance {
-        if !record.is_quarantined() {
-            tx.note_instance(instance, "quarantined by the site's operators", "an operator", now).await?;
-        }
-        tx.tell_tenant(&instance.tenant, format!("quarantined instance {}", instance.id_and_name()));
-    }
-    tx.describe("quarantined the host");
     Ok(())
 }
 

@@ -6,7 +6,7 @@ use types::Timestamp;
 
 use super::{fencing::unfence, holdings::differs_only_by_rollouts, system_disk::forget_system_disk};
 use crate::{
-    interlocks::{has_instance_ended, is_quarantine_for_fenced, lost_hand_over, runs_other_instance},
+    interlocks::{Served, has_instance_ended, is_quarantine_for_fenced, lost_hand_over, runs_other_instance},
     network::{OPERATOR, dpu_name, give_dpu_addresses, rivals_of_vpc},
     ops::{
         caller::{Caller, Permission},
@@ -34,18 +34,19 @@ impl Operations {
         check_not_ended(&record)?;
         check_no_other_system(&record, &dpu)?;
         check_no_rival(&mut tx, &record).await?;
-        if runs_other_instance(&record) {
+        // A DPU on the admin network names no instance, even if its quarantine keeps a tenant's system off that network.
+        let is_cut_off = tx.with_holdings(|table| {
+            table.of(&dpu.id).and_then(|holdings| holdings.enforced.as_ref()).is_some_and(Enforced::is_quarantined)
+        });
+        let may_hide_other_system = is_cut_off && has_instance_ended(&record) && !record.host.use_admin_network;
+        if runs_other_instance(&record) || may_hide_other_system {
             let host = &record.host;
             tx.set_host_network(&host.id, host.desired_network_version, true, host.quarantine.as_ref(), now).await?;
             tx.note_tenant_system(&host.id, now).await?;
             tx.distrust_bmc_accounts(&host.id, now).await?;
         } else if record.host.use_admin_network {
             let may_have_unknown_data = self.may_have_unknown_data(&record, &dpu, &held);
-            // A DPU on the admin network names no instance, even if its quarantine keeps a tenant's system off that network.
-            let is_cut_off = tx.with_holdings(|table| {
-                table.of(&dpu.id).and_then(|holdings| holdings.enforced.as_ref()).is_some_and(Enforced::is_quarantined)
-            });
-            let may_serve_tenant = record.observations.values().any(|seen| seen.instance.is_some())
+            let may_serve_tenant = record.dpus.iter().any(|dpu| Served::by(&record, &dpu.id).instance.is_some())
                 || (may_have_unknown_data && (is_cut_off || !has_reported_what_it_runs(&record, &dpu, &held)));
             if may_serve_tenant {
                 keep_tenant_off_admin_network(&mut tx, &record, now).await?;
@@ -153,7 +154,7 @@ fn check_no_other_system(record: &HostRecord, dpu: &Dpu) -> Result<(), OpError> 
     if own.deletion_requested_at.is_some() && is_quarantine_for_fenced(record) {
         return Ok(());
     }
-    let served = record.observations.get(&dpu.id).and_then(|seen| seen.instance).filter(|served| *served != own.id);
+    let served = Served::by(record, &dpu.id).instance.filter(|served| *served != own.id);
     let other = served.map_or("a later instance".to_owned(), |served| format!("instance {served}"));
     Err(OpError::FailedPrecondition(format!(
         "DPU {} serves {other}, and would put its system on the network of instance {}, which has ended: \

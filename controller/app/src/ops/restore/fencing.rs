@@ -7,7 +7,7 @@ use rules::Purpose;
 use store::{Store, StoreError, Tx};
 use types::{HealthAlert, HealthReport, Timestamp};
 
-use crate::{ops::error::OpError, rule_packs::RuleQueries};
+use crate::{interlocks::Served, ops::error::OpError, rule_packs::RuleQueries};
 
 /// The versions that a DPU reports as running.
 #[derive(Debug, Clone, Copy, Default)]
@@ -96,6 +96,7 @@ pub(in crate::ops) async fn unfence(
     }
     store.accept_lost(&dpu.id);
     tx.release_hold(&dpu.id).await?;
+    tx.remove_finding(&dpu.id, Served::BEFORE_QUARANTINE.id()).await?;
     tx.remove_health_report(&dpu.id, HELD_SOURCE).await?;
     Ok(())
 }

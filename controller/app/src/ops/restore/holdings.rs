@@ -17,7 +17,12 @@ use proto::{ConfigVersion, MachineId, forge::DpuHoldings};
 use store::{Store, StoreError, Tx};
 use types::Timestamp;
 
-use crate::{change::ChangeContext, interlocks::LOST_RELEASE, network::rivals_of_vpc, ops::error::OpError};
+use crate::{
+    change::ChangeContext,
+    interlocks::{LOST_RELEASE, Served, lost_instance},
+    network::rivals_of_vpc,
+    ops::error::OpError,
+};
 
 /// At most so much is kept for one DPU, and as much for its peers. A real one uses far less.
 const MAX_HOLDINGS: usize = 4_096;
@@ -42,6 +47,18 @@ impl ReportedUse<'_> {
         dpu: &Dpu,
         is_fenced: bool,
     ) -> Result<(), StoreError> {
+        let has_witness = Served::before_quarantine(record, &dpu.id).is_some();
+        // An older agent now reports this database's quarantine, which would hide what the DPU had.
+        if has_witness && lost_instance(record).is_some() && self.holdings.is_none_or(|it| it.config.is_empty()) {
+            return Ok(());
+        }
+        if is_fenced
+            && !has_witness
+            && let Some(served) = self.holdings.and_then(Served::behind_quarantine)
+            && served.instance != self.seen.instance
+        {
+            Box::pin(note_served(store, dpu, &served)).await?;
+        }
         if is_fenced && self.shows_lost_release(record) {
             Box::pin(note_lost_release(store, record)).await?;
             return Box::pin(self.add(store, SinceBackup::OwnChanges)).await;
@@ -156,6 +173,12 @@ impl ReportedUse<'_> {
             _ => self.seen.instance.is_none(),
         }
     }
+}
+
+async fn note_served(store: &Store, dpu: &Dpu, served: &Served) -> Result<(), StoreError> {
+    let mut tx = ChangeContext::new(store, None).begin().await?;
+    tx.put_finding(&dpu.id, &Served::BEFORE_QUARANTINE.finding(served, Timestamp::now())).await?;
+    tx.commit().await
 }
 
 async fn note_lost_release(store: &Store, record: &HostRecord) -> Result<(), StoreError> {

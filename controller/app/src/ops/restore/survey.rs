@@ -12,7 +12,7 @@ use super::holdings::differs_only_by_rollouts;
 use crate::{
     facts::awaits_call_home,
     infiniband::{LackingKeys, cuts_by_resume, lacking_keys},
-    interlocks::{has_instance_ended, has_reported_since, is_instance_gone, lost_hand_over, lost_instance},
+    interlocks::{Served, has_instance_ended, has_reported_since, is_instance_gone, lost_hand_over, lost_instance},
     ops::context::Operations,
     power,
 };
@@ -109,7 +109,13 @@ impl Operations {
                 .next_steps
                 .push("InfiniBand has not been read, so its cuts are not known: see `sitectl ib status`".to_owned());
         }
-        let lost_instances = site.all().iter().filter(|record| lost_instance(record).is_some()).count();
+        let mut lost_instances = 0;
+        for record in site.all().iter().filter(|record| lost_instance(record).is_some()) {
+            match self.why_never_adoptable(record) {
+                Some(why) => survey.next_steps.push(format!("{} has nothing to adopt, since {why}", record.host.name)),
+                None => lost_instances += 1,
+            }
+        }
         if lost_instances > 0 {
             survey.next_steps.push(format!(
                 "instances that are not in the backup: {lost_instances}. Keep them with `sitectl instance adopt --all`, \
@@ -207,7 +213,7 @@ impl Operations {
         survey.cuts.push(self.cut_by_accepting(record, dpu, held));
         let command = format!("`dpu accept {}`", dpu.name);
         let today = self.store.with_holdings(|table| table.of(&dpu.id)?.enforced.clone());
-        let served = record.observations.get(&dpu.id).and_then(|seen| seen.instance);
+        let served = Served::by(record, &dpu.id).instance;
         let Some(instance) = record.instance.as_ref().filter(|instance| Some(instance.id) == served) else {
             let tenant = self.reported_tenant(&dpu.id).unwrap_or_else(|| "an unknown tenant".to_owned());
             if today.as_ref().is_some_and(Enforced::is_quarantined) && !record.is_quarantined() {
@@ -239,7 +245,7 @@ impl Operations {
     fn cut_by_accepting(&self, record: &HostRecord, dpu: &Dpu, held: &HeldVersions) -> String {
         let host = &record.host.name;
         let own = record.instance.as_ref().map(|instance| instance.id);
-        let mut effect = match record.observations.get(&dpu.id).and_then(|seen| seen.instance) {
+        let mut effect = match Served::by(record, &dpu.id).instance {
             Some(served) if Some(served) != own => {
                 let tenant = self.reported_tenant(&dpu.id).unwrap_or_else(|| "an unknown tenant".to_owned());
                 format!("disconnects instance {served} of {tenant}")
@@ -336,7 +342,8 @@ fn turned_off_step(record: &HostRecord) -> String {
 fn why_unconfirmed(record: &HostRecord, dpu: &Dpu, fresh_after: Timestamp) -> Option<Unconfirmed> {
     let seen = record.observations.get(&dpu.id).filter(|seen| seen.observed_at > fresh_after);
     let instance = record.instance.as_ref();
-    let other_instance = seen.and_then(|seen| seen.instance).is_some_and(|id| instance.is_none_or(|own| own.id != id));
+    let served = seen.and(Served::by(record, &dpu.id).instance);
+    let other_instance = served.is_some_and(|id| instance.is_none_or(|own| own.id != id));
     match (record.numbers_of(&dpu.id).held, seen) {
         (Some(_), _) if other_instance => Some(Unconfirmed::OtherInstance),
         (Some(_), _) if has_instance_ended(record) => Some(Unconfirmed::InstanceEnded),
