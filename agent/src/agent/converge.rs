@@ -8,7 +8,7 @@ use super::{
     Agent,
     dpu::Dpu,
     drift::DriftWatch,
-    proof::{Baseline, await_sessions, forget_sessions, prove, sessions_to_keep},
+    proof::{Baseline, Demand, Samples, await_sessions, forget_sessions, prove, sessions_to_keep},
 };
 use crate::{
     apply::{
@@ -17,7 +17,7 @@ use crate::{
     },
     desired::Target,
     hbn::{applied_revision, is_nvue_away},
-    health::are_sessions_checked,
+    health::{Peering, are_sessions_checked},
     state::{AppliedDir, Digest, FailedTrials, Marker, Note},
 };
 
@@ -248,15 +248,24 @@ impl Agent {
     /// Returns what has to work again after a change. Sessions that the same change has cut before must not be left out.
     async fn baseline_for(&self, target: &Target, is_controller_reachable: bool) -> Baseline {
         let is_verified = self.dpu.is_verified();
+        let marker = self.dpu.marker();
+        let is_isolated = marker.is_some_and(|marker| marker.versions.is_none());
+        let has_other_underlay = marker.is_some_and(|marker| marker.underlay != target.underlay);
+        let is_untried = self.desired.has_untried_underlay() || (has_other_underlay && !is_isolated);
         let may_run_already = !is_verified && self.applied.notes(Note::Applying);
-        let sessions = sessions_to_keep(&self.settings, &self.applied, may_run_already).await;
-        // An isolation has no EVPN session to compare with, so another underlay has to bring one up.
-        let is_isolated = self.dpu.marker().is_some_and(|marker| marker.versions.is_none());
-        if is_isolated && self.desired.has_untried_underlay() && are_sessions_checked(&self.settings).await {
-            return Baseline::after_isolation(&self.settings, sessions, is_controller_reachable);
-        }
-        let risks_sessions = !is_verified && self.dpu.marker().is_some_and(|marker| marker.underlay != target.underlay);
-        Baseline::new(&self.settings, sessions, is_controller_reachable, risks_sessions)
+        let (sessions, demand) = match sessions_to_keep(&self.settings, &self.applied, may_run_already).await {
+            // Sessions that cannot be read may all have worked.
+            None if is_untried => (Peering::complete(&target.files.expected.uplinks), Demand::Sessions),
+            Some(sessions) if is_isolated && is_untried && are_sessions_checked(&self.settings).await => {
+                (sessions, Demand::Evpn)
+            }
+            sessions => {
+                let sessions = sessions.unwrap_or_default();
+                let has_none_to_compare = !is_verified && has_other_underlay && sessions.lack().is_some();
+                (sessions, if has_none_to_compare { Demand::Sessions } else { Demand::Nothing })
+            }
+        };
+        Baseline::new(&self.settings, sessions, is_controller_reachable, demand)
     }
 
     async fn apply_once(&mut self, target: &Target, is_controller_reachable: bool) -> Result<(), ApplyFault> {
@@ -278,12 +287,12 @@ impl Agent {
         let (site, settings) = (&mut self.site, &self.settings);
         let is_small = before.differs_only_in_public_addresses(target);
         let steady = if is_small { settings.hbn.steady.min(STEADY_FOR_PUBLIC_ADDRESSES) } else { settings.hbn.steady };
-        let mut was_hbn_silent = false;
-        let prove = async |time| prove(site, settings, &baseline, steady, time, &mut was_hbn_silent).await;
+        let mut samples = Samples::default();
+        let prove = async |time| prove(site, settings, &baseline, steady, time, &mut samples).await;
         let mut done = apply(plan, target, &before, settings, prove).await;
         if let Err(fault) = &mut done
             && fault.cause == Cause::FailedTrial
-            && baseline.may_blame_switches
+            && baseline.may_blame_switches(&samples)
         {
             fault.cause = Cause::NoSessions;
         }
@@ -293,7 +302,7 @@ impl Agent {
         {
             fault.note_absence();
         }
-        if was_hbn_silent {
+        if samples.was_hbn_silent {
             self.dpu.fell_silent();
         }
         let done =

@@ -80,6 +80,11 @@ impl Peering {
         Self { uplinks: established(reading, uplinks), has_evpn }
     }
 
+    /// Returns the sessions of a healthy DPU with these uplinks.
+    pub(crate) fn complete(uplinks: &[String]) -> Self {
+        Self { uplinks: uplinks.iter().cloned().collect(), has_evpn: true }
+    }
+
     /// Says what keeps these sessions from connecting the DPU to its site, if anything does.
     pub(crate) fn lack(&self) -> Option<String> {
         if self.uplinks.is_empty() {

@@ -141,6 +141,28 @@
       faults: [{ on: vtysh, times: $times, complains: failed to connect to any daemons }]
       then: { error: rolled back, runs: isolated }
 
+- scenario: a change of the underlay has to bring up all sessions if those before it cannot be read
+  cases:
+    - it cuts both uplinks: { cut: [p0_if, p1_if] }
+      it cuts one: { cut: [p0_if] }
+  steps:
+    - controller: V2
+      dpu: { bgp: { cut_while: [interface, lo, ip, address, 192.0.2.12/32], cut: $cut } }
+      faults: [{ on: vtysh, times: 1, complains: failed to connect to any daemons }]
+      then: { error: no BGP session on p0_if, runs: V1 }
+
+- scenario: an isolated host does not wait an hour for a route server that was down
+  start: nothing
+  steps:
+    - controller: { like: V1, change: { /route_servers: [192.0.2.98] } }
+      then: { reported: V1 }
+    - controller: { like: V2, change: { /route_servers: [192.0.2.98], /managed_host_config/quarantine_state: { mode: 0 } } }
+      dpu: { bgp: { peers: { 192.0.2.98: Active } } }
+      then: { error: no EVPN session is left, runs: isolated }
+    - dpu: {}
+      within: 3
+      then: { error: none, reported: V2 }
+
 - scenario: an isolation whose result is unclear does not spare a change its trial
   steps:
     - controller: { like: V2, change: { /managed_host_config/quarantine_state: { mode: 0 } } }
