@@ -19,7 +19,7 @@ use crate::{
         self, Duties, Environment, HbnVersion, HostInterfaces, NetworkConfig, ProvedFiles, PublicRouting, Templates,
         Underlay,
     },
-    state::{AppliedDir, Digest, Intent, IntentFile, Versions},
+    state::{AppliedDir, Digest, Intent, IntentFile, Versions, has_evidence},
 };
 use consent::{CONSENT_FILE, RunningTemplates, summary};
 use former_rules::{drop_left_addresses, with_former_rules};
@@ -342,6 +342,8 @@ impl Desired {
         match self.intent.as_ref().filter(|intent| intent.last().is_some_and(|last| !last.use_admin_network)) {
             Some(intent) if intent.cuts_off_host() => (),
             Some(intent) => file.write(intent).unwrap_or_else(|_| file.discard()),
+            // The quarantine of a fenced DPU can be on the admin network, while its tenant's addresses are still in use.
+            None if has_evidence(&self.state_dir) => (),
             None => file.discard(),
         }
     }

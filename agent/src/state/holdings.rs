@@ -26,6 +26,11 @@ pub(crate) fn keep_evidence(state_dir: &Path, is_fenced: bool) {
     }
 }
 
+/// Returns true while [`keep_evidence`] keeps an intent.
+pub(crate) fn has_evidence(state_dir: &Path) -> bool {
+    IntentFile::before_quarantine(state_dir).exists()
+}
+
 /// Returns what the stored configurations use, or `None` if the DPU has none. The lists can repeat an entry.
 pub(crate) fn holdings(state_dir: &Path) -> Option<DpuHoldings> {
     let last = IntentFile::new(state_dir).last_config()?;

@@ -18,7 +18,7 @@ pub(crate) use builds::{Build, Builds, FailedBuild};
 pub(crate) use controllers::KnownControllers;
 pub(crate) use digest::Digest;
 pub(crate) use failed_trials::FailedTrials;
-pub(crate) use holdings::{holdings, keep_evidence};
+pub(crate) use holdings::{has_evidence, holdings, keep_evidence};
 pub(crate) use installation_id::installation_id;
 pub(crate) use intent::{Intent, IntentFile, is_quarantine};
 pub use lock::StateDirLock;

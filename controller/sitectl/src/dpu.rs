@@ -131,13 +131,17 @@ pub(crate) async fn run(command: DpuCommand, mut controller: Controller, format:
                             )
                         }
                         Ok(_) if has_fenced_dpu(&mut controller, id.as_str()).await => format!(
-                            "{host} has a fenced DPU, which blocks its traffic until you adopt its instance or accept the DPU"
+                            "{host} has a fenced DPU, which blocks its traffic until you adopt its instance or accept the \
+                             DPU. If the adoption keeps the quarantine, clear it again"
                         ),
                         Ok(_) => format!("the DPUs of {host} permit its traffic again once they have applied it"),
                         Err(error) => {
                             format!("your quarantine of {host} has ended, but the host cannot be read: {error}")
                         }
                     },
+                    None if has_fenced_dpu(&mut controller, id.as_str()).await => format!(
+                        "the site has no quarantine for {host}, but its fenced DPU keeps any that it runs: see `sitectl dpu show`"
+                    ),
                     None => format!("{host} was not in quarantine"),
                 }
             } else {

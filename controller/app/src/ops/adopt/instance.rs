@@ -142,6 +142,20 @@ impl Adoption<'_> {
                 self.lost.push(format!("the name of the public address {address}"));
             }
         }
+        self.name_addresses_behind_quarantine();
         Ok(())
+    }
+
+    /// A quarantine routes no public address, so the DPUs know only those from before it. The tenant may have moved them since.
+    fn name_addresses_behind_quarantine(&mut self) {
+        let reported = self.reported;
+        let routed = BTreeSet::from_iter(reported.ports.iter().flat_map(|port| &port.wire.public_addresses));
+        for (dpu, _) in &reported.dpus {
+            let known =
+                self.tx.with_holdings(|table| Some(table.of(&dpu.id)?.enforced.as_ref()?.public_addresses.clone()));
+            for address in known.into_iter().flatten().filter(|address| !routed.contains(&address.to_string())) {
+                self.lost.push(format!("whether the public address {address} was attached, so attach it again if so"));
+            }
+        }
     }
 }

@@ -80,7 +80,7 @@ impl Adoption<'_> {
         let pool = self.ops.fabric_settings()?.pool;
         let key = next_key(pool, &claims, &freed_keys(self.tx).await?);
         let key = key.ok_or_else(|| refusal(format!("all InfiniBand keys from {pool} are in use")))?;
-        self.lost.push(format!("the key of its InfiniBand partition, which is now {key}"));
+        self.steps.push(format!("gives its InfiniBand partition the free key {key}, since its ports have none"));
         Ok(key)
     }
 
