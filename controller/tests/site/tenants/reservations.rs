@@ -205,3 +205,16 @@ async fn a_successor_without_a_group_returns_to_the_rack_of_its_predecessor_whil
     assert_eq!(rent(&acme, "third", json!({ "replaces": former })).await, "r1");
     site.daemon.stop().await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_successor_returns_to_its_rack_although_that_has_become_too_small_for_its_group() {
+    let Market { site, acme, .. } = Market::with(&Database::sqlite(), MANY_CALLS).await;
+    assert_eq!(rent(&acme, "login", json!({ "same": "rack=r2" })).await, "r2");
+    let former = acme.get("servers/login").await["id"].take();
+    acme.must("POST servers/login/return-broken", json!({ "summary": "slow" })).await;
+    let mut member = json!({ "name": "a", "type": "gpu-8", "placement_group": "train", "placement_group_size": 5 });
+    assert_eq!(acme.refusal("POST servers", member.clone()).await, "409 no_capacity placement_group_size");
+    member["replaces"] = former;
+    assert_eq!(acme.must("POST servers", member).await["servers"][0]["rack"], "r2");
+    site.daemon.stop().await;
+}

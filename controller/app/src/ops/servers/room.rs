@@ -16,6 +16,8 @@
 //! 1. Take the rack of the group's released servers, if it has room, counting the hosts that are on their way back.
 //! 2. Otherwise prefer the racks whose hosts are meant for the tenant, by a label or a reservation.
 //! 3. Among those, take the roomiest that has enough free hosts now, or else the roomiest that will have enough.
+//! 4. If none has room, a server that names its predecessor still returns to its rack. The old group is gone by then, and one
+//!    host that has failed its wipe must not cost all servers.
 //!
 //! A successor without a group takes only step 1. In another rack, it could take the host of a group that is being replaced.
 
@@ -103,12 +105,18 @@ impl Operations {
         let outlook = outlook.soon();
         let offer = self.offer(cache, order.tenant.as_str(), &outlook).await;
         let places = possible_places(cache, order, &outlook).await?;
+        let mut last_resort = None;
         if let Some(former) = self.former_host(cache, order, request).await?
             && let Some((name, place)) = order.location.value_of(&former).and_then(|name| places.get_key_value(name))
-            && room(cache, &offer, order, place).await.total() >= wanted
         {
-            order.location.value = Some(name.clone());
-            return Ok(());
+            let room = room(cache, &offer, order, place).await.total();
+            if room >= wanted {
+                order.location.value = Some(name.clone());
+                return Ok(());
+            }
+            if room >= order.count && size > order.count && !request.replaces.is_empty() {
+                last_resort = Some(name);
+            }
         }
 
         let preference = offer.preference(order.wish());
@@ -129,9 +137,9 @@ impl Operations {
                 best = Some((rank, *name));
             }
         }
-        order.location.value = best.map(|(_, name)| name.clone());
+        order.location.value = best.map(|(_, name)| name).or(last_resort).cloned();
         let is_awaited = large.iter().any(|(_, _, place)| place.lacks(cache).next().is_some());
-        if best.is_none() && (size > order.count || is_awaited) {
+        if order.location.value.is_none() && (size > order.count || is_awaited) {
             let key = order.location.key.escape_default();
             let beside = if is_awaited { ", beside what other placement groups still lack" } else { "" };
             let why = format!(
