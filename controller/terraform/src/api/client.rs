@@ -89,6 +89,10 @@ impl Api {
         &self.owner
     }
 
+    pub(crate) fn timeout(&self) -> Duration {
+        self.timeout
+    }
+
     /// Begins a wait that ends with the provider's timeout.
     pub(crate) fn wait(&self) -> Wait {
         Wait::new(self.timeout, self.interrupted.clone())

@@ -6,6 +6,7 @@ mod image;
 mod partition;
 mod public_address;
 mod releases;
+mod reservations;
 mod security_group;
 mod server;
 mod server_check;

@@ -11,6 +11,7 @@ use uuid::Uuid;
 
 use super::{
     releases::Releases,
+    reservations::warn_of_ending,
     server_check::PlannedServers,
     server_plan::{self, DIGEST_PREFIX, SCHEMA},
     shortage::with_way_out,
@@ -21,7 +22,7 @@ use crate::{
     check::{Run, Step},
     error::{Error, Result},
     object::{Object, items},
-    plan::{Change, Plan},
+    plan::{Change, Plan, Warning},
     resource::{Readiness, Resource, describe_state},
     schema::Attribute,
 };
@@ -121,6 +122,10 @@ impl Resource for Server {
 
     async fn check(&self, api: &Api, run: &Run, step: Step<'_>, config: &Object) -> Result<Option<String>> {
         self.planned.check(api, run, step, config, creation(config)).await
+    }
+
+    async fn warn_of_replacement(&self, api: &Api, prior: &Object) -> Result<Option<Warning>> {
+        warn_of_ending(api, prior).await
     }
 
     fn note_deletion(&self, prior: &Object) {

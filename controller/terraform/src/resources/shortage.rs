@@ -23,6 +23,11 @@ pub(super) fn with_premises(mut refusal: Error, check: &Json) -> Error {
     refusal
 }
 
+/// Says that the hosts of servers which are replaced as broken do not come back, if a check has any.
+fn remark_on_broken(check: &Json) -> &'static str {
+    if items(&check["broken"]).is_empty() { "" } else { "A host that is given back as broken needs a spare one." }
+}
+
 /// Ends such a refusal with a `remark`, which is a sentence or empty, and with what the tenant can do.
 pub(super) fn with_way_out(mut refusal: Error, remark: &str) -> Error {
     if lacks_hosts(&refusal)
@@ -38,5 +43,5 @@ pub(super) fn with_way_out(mut refusal: Error, remark: &str) -> Error {
 
 /// Adds both the premises and the way out.
 pub(super) fn explained(refusal: Error, check: &Json) -> Error {
-    with_way_out(with_premises(refusal, check), "")
+    with_way_out(with_premises(refusal, check), remark_on_broken(check))
 }
