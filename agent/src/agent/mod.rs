@@ -197,7 +197,7 @@ impl Agent {
         self.metadata.serve(self.dpu.verified_versions());
         let is_refused = matches!(fetched.instruction, Instruction::KeepLast) || self.site.is_fenced();
         if matches!(fetched.instruction, Instruction::Config(_)) {
-            crate::state::keep_evidence(&self.settings.state_dir, self.site.is_fenced());
+            crate::state::keep_evidence(&self.settings.state_dir, cuts_off && self.site.is_fenced());
         }
         self.follow(fetched.instruction).await;
         if !self.container.is_away() && self.change_hbn(fetched.reachable).await {

@@ -8,9 +8,9 @@ use super::{
     other_instance::{LOST_RELEASE, OTHER_INSTANCE},
     pass::OperatorPass,
     retirement::Retirement,
+    served::Served,
     tenancy::{RETURN, Tenancy},
     unknown_tenant::FENCED_QUARANTINE,
-    witness::Served,
 };
 use crate::{bmc_identity, findings, firmware, power, supernics};
 

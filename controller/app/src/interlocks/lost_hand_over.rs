@@ -63,7 +63,8 @@ pub(crate) fn is_shown_by_dpus(record: &HostRecord) -> bool {
 /// True if the host's DPUs serve the instance that the database has, and no other.
 pub(crate) fn serves_own_instance(record: &HostRecord) -> bool {
     let Some(instance) = &record.instance else { return false };
-    let mut served = record.dpus.iter().filter_map(|dpu| super::Served::by(record, &dpu.id).instance).peekable();
+    let mut served =
+        record.dpus.iter().filter_map(|dpu| super::served::Served::by(record, &dpu.id).instance).peekable();
     served.peek().is_some() && served.all(|id| id == instance.id)
 }
 

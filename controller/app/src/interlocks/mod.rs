@@ -41,6 +41,7 @@ pub(crate) mod lost_hand_over;
 mod other_instance;
 mod pass;
 mod retirement;
+mod served;
 mod tenancy;
 pub(crate) mod tenant_system;
 mod unknown_tenant;
@@ -59,9 +60,10 @@ pub(crate) use other_instance::{
 };
 pub(crate) use pass::OperatorPass;
 pub(crate) use retirement::Retirement;
+pub(crate) use served::Served;
 pub(crate) use tenancy::{RETURN, Tenancy};
 pub(crate) use unknown_tenant::{
     Doubt, FENCED_QUARANTINE, has_reported_since, is_doubt_settled, is_quarantine_for_fenced, unknown_tenant_risk,
 };
 pub(crate) use unreadable::Unreadable;
-pub(crate) use witness::{Served, is_contradicted, is_refused_as_fenced};
+pub(crate) use witness::{is_contradicted, is_refused_as_fenced};

@@ -16,7 +16,7 @@ use fleet::{
     declared::{End, Repair, Stored, Times},
 };
 
-use super::Served;
+use super::served::Served;
 
 /// The host's DPUs have served another instance than the database's, or have shown that it has ended.
 pub(crate) const OTHER_INSTANCE: TypedFinding<bool> =

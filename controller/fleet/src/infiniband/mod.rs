@@ -30,6 +30,7 @@
 //! the pool are recorded but not judged.
 
 mod cabling;
+mod known_serials;
 mod place;
 mod port;
 mod port_state;

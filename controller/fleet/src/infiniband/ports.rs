@@ -13,9 +13,9 @@ use types::{
 };
 
 use super::{
+    known_serials::AdapterSerials,
     place::{Cable, Place},
     port::Port,
-    serials::AdapterSerials,
 };
 use crate::records::{End, Finding, FindingId, HostRecord, Repair, Stored, Times, TypedFinding};
 

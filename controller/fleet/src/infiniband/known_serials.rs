@@ -1,0 +1,49 @@
+//! Stores which serial numbers a host's adapters are expected to have, and says what a repair does to that.
+
+use std::mem;
+
+use serde::{Deserialize, Serialize};
+
+/// The serial numbers of a host's adapters, as its BMC shows them. The default lets the next reading set them.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub(super) struct AdapterSerials {
+    /// The BMC has shown these while no port was in doubt, or when an operator ended the doubt.
+    pub(super) known: Vec<String>,
+    /// Its last reading has others in place of these.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) replaced: Vec<String>,
+    /// This is that reading, as long as something is `replaced`.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) shown: Vec<String>,
+}
+
+impl AdapterSerials {
+    pub(super) fn is_empty(&self) -> bool {
+        self.known.is_empty()
+    }
+
+    /// Keeps the known serial numbers only if neither the inventory nor the BMC shows a change. The BMC's last reading can be
+    /// from before the host's boot, so otherwise its next one counts.
+    pub(super) fn follow_inventory(&mut self, has_same_guids: bool) {
+        if !has_same_guids || !self.replaced.is_empty() {
+            *self = Self::default();
+        }
+    }
+
+    /// Takes an operator's word that the host has its listed adapters. What the BMC has shown last becomes the norm, so that
+    /// the next change is noticed too.
+    pub(super) fn confirm(&mut self) {
+        if !self.replaced.is_empty() {
+            *self = Self { known: mem::take(&mut self.shown), ..Self::default() };
+        }
+    }
+
+    /// Takes an operator's word that the host has other adapters now. If the BMC has not shown that, its next reading counts.
+    pub(super) fn accept_other_adapters(&mut self) {
+        if self.replaced.is_empty() {
+            self.known.clear();
+        }
+        self.confirm();
+    }
+}
