@@ -111,7 +111,7 @@ pub(crate) async fn await_sessions(settings: &Settings) {
 /// applied before HBN has programmed it.
 ///
 /// # Errors
-/// What was missing last, when `time` has passed.
+/// A clause that says what was missing last, when `time` has passed.
 pub(crate) async fn prove(
     site: &mut Site,
     settings: &Settings,
@@ -145,17 +145,17 @@ async fn sample(site: &mut Site, settings: &Settings, before: &Baseline, samples
         let Some(sessions) = peering(settings).await else {
             samples.was_hbn_silent = true;
             samples.has_lost_session = before.peering != Peering::default();
-            return Err("its BGP sessions cannot be read".to_owned());
+            return Err("it could not be checked: the BGP sessions cannot be read".to_owned());
         };
         let loss = before.peering.loss(&sessions);
         samples.has_lost_session = loss.is_some();
         let lack = if before.demand == Demand::Nothing { None } else { sessions.lack() };
         if let Some(fault) = loss.or(lack) {
-            return Err(fault);
+            return Err(format!("it cut the DPU off: {fault}"));
         }
     }
     if before.has_controller {
-        site.responds().await.map_err(|why| format!("the controller does not answer: {why}"))?;
+        site.responds().await.map_err(|why| format!("it cut the DPU off: the controller does not answer: {why}"))?;
     }
     Ok(())
 }

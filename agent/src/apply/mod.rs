@@ -108,7 +108,7 @@ pub(crate) async fn apply(
         // The rest of the time is for the confirmation itself.
         let time = settings.hbn.confirm.mul_f32(0.8);
         if let Err(why) = prove(time).await {
-            let why = format!("the change was rolled back, since it cut the DPU off: {why}");
+            let why = format!("the change was rolled back, since {why}");
             return Err(ApplyFault { cause: Cause::FailedTrial, ..change.undo(replaced, backup, why).await });
         }
     }
