@@ -251,6 +251,8 @@ impl Agent {
         let marker = self.dpu.marker();
         let is_isolated = marker.is_some_and(|marker| marker.versions.is_none());
         let has_other_underlay = marker.is_some_and(|marker| marker.underlay != target.underlay);
+        // An isolation's marker names no underlay, so only the record of the last tried one can tell then. The marker has to
+        // tell after an upgrade, because earlier agents kept no such record.
         let is_untried = self.desired.has_untried_underlay() || (has_other_underlay && !is_isolated);
         let may_run_already = !is_verified && self.applied.notes(Note::Applying);
         let (sessions, demand) = match sessions_to_keep(&self.settings, &self.applied, may_run_already).await {

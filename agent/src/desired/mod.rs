@@ -8,7 +8,11 @@ mod render_guard;
 mod source;
 mod target;
 
-use std::{net::SocketAddrV4, path::PathBuf, sync::Arc};
+use std::{
+    net::SocketAddrV4,
+    path::PathBuf,
+    sync::{Arc, OnceLock},
+};
 
 use proto::forge::ManagedHostNetworkConfigResponse;
 
@@ -58,6 +62,8 @@ struct Rendered {
     of: Digest,
     source: Arc<Source>,
     target: Target,
+    /// Several steps of a pass ask what else a quarantine changes, so the answer's text is rendered only once.
+    nvue_without_quarantine: OnceLock<Option<Digest>>,
 }
 
 impl Desired {
@@ -240,7 +246,8 @@ impl Desired {
         let (target, fault) = self.usable_target(to_render, &source);
         if let Some(target) = target {
             self.store(intent);
-            self.target = Some(Rendered { of: digest.clone(), source, target });
+            self.target =
+                Some(Rendered { of: digest.clone(), source, target, nvue_without_quarantine: OnceLock::new() });
         }
         self.unusable = fault.map(|reason| (digest, reason));
     }
