@@ -81,7 +81,7 @@ impl From<HealthAlert> for health::HealthProbeAlert {
     }
 }
 
-/// JSON leaves such a number out where earlier releases had no field for it.
+/// JSON leaves out a field with this test while it is zero, so that released outputs stay as they are.
 #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes a reference")]
 pub(crate) fn is_zero(number: &u64) -> bool {
     *number == 0

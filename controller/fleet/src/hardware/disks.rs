@@ -85,11 +85,16 @@ pub(crate) fn is_smaller(bytes: u64, expected_bytes: u64) -> bool {
     bytes < expected_bytes - expected_bytes / 100
 }
 
+/// Returns the size of a disk's namespaces, or of the whole disk if it has none to manage.
+fn addressable_bytes(disk: &Disk) -> u64 {
+    disk.size_bytes.saturating_sub(disk.unallocated_bytes)
+}
+
 /// Returns true if a host can address over 1 % more of a disk than before. Disks that cannot be told apart count as one.
 pub(super) fn has_grown(before: &[Disk], now: &[Disk]) -> bool {
     let addressable = |all: &[Disk], disk: &Disk| {
         let same = all.iter().filter(|other| is_same(other, disk));
-        same.map(|same| same.size_bytes.saturating_sub(same.unallocated_bytes)).reduce(u64::saturating_add)
+        same.map(addressable_bytes).reduce(u64::saturating_add)
     };
     now.iter().any(|disk| {
         let sizes = addressable(before, disk).zip(addressable(now, disk));
@@ -97,7 +102,8 @@ pub(super) fn has_grown(before: &[Disk], now: &[Disk]) -> bool {
     })
 }
 
-/// Returns true if a disk has kept its size, but over 1 % more of that is outside its namespaces than before.
+/// Returns true if a disk has kept its size, but over 1 % more of that is outside its namespaces than before. An image
+/// of 0.6.0 does not report that part, so a disk that has one is wiped once after the upgrade: nobody knows what it holds.
 #[must_use]
 pub fn has_smaller_namespaces(before: &[Disk], now: &[Disk]) -> bool {
     let has_shrunk = |disk: &Disk| {
@@ -132,7 +138,7 @@ pub fn disk_size(bytes: u64) -> String {
 /// Words the size of a disk in an inventory, with the part that the host can address if that is less.
 #[must_use]
 pub fn inventory_size(disk: &Disk) -> String {
-    let addressable = disk.size_bytes.saturating_sub(disk.unallocated_bytes);
+    let addressable = addressable_bytes(disk);
     match addressable {
         _ if !is_smaller(addressable, disk.size_bytes) => disk_size(disk.size_bytes),
         0 => format!("{} (no namespace)", disk_size(disk.size_bytes)),
