@@ -39,6 +39,8 @@ pub(crate) struct Api {
     timeout: Duration,
     interrupted: CancellationToken,
     owner: Owner,
+    /// The token may neither change nor check anything.
+    only_reads: bool,
 }
 
 impl Api {
@@ -57,15 +59,23 @@ impl Api {
             builder = builder.no_proxy();
         }
         let first_timeout = timeout.min(FIRST_CONTACT_TIMEOUT);
-        let api =
-            Self { client: builder.build()?, endpoint, timeout: first_timeout, interrupted, owner: Owner::default() };
-        let owner = api.read_owner().await?;
-        Ok(Self { timeout, owner, ..api })
+        let api = Self {
+            client: builder.build()?,
+            endpoint,
+            timeout: first_timeout,
+            interrupted,
+            owner: Owner::default(),
+            only_reads: false,
+        };
+        let caller = api.read_caller().await?;
+        let owner =
+            Owner { tenant: caller.text("tenant").to_owned(), created_at: caller.text("tenant_created_at").to_owned() };
+        Ok(Self { timeout, owner, only_reads: caller.is_true("only_reads"), ..api })
     }
 
     /// Asks whose token this is. A wrong path would answer "not found" to every read, and resources would leave the
     /// state. With an operator's token, a name could stand for the resource of any tenant.
-    async fn read_owner(&self) -> Result<Owner> {
+    async fn read_caller(&self) -> Result<Object> {
         let wrong_endpoint = || Error::invalid("endpoint", "is not the API of a controller of Rackgate 0.7.0 or later");
         let caller = match self.send(self.request(Method::GET, &["caller"])?).await {
             Err(Error::Refused { status: StatusCode::NOT_FOUND, .. } | Error::Incomplete(_)) => {
@@ -82,7 +92,7 @@ impl Api {
                 "must be a tenant's, from `sitectl token create NAME --tenant TENANT`",
             ));
         }
-        Ok(Owner { tenant: caller.text("tenant").to_owned(), created_at: caller.text("tenant_created_at").to_owned() })
+        Ok(caller)
     }
 
     pub(crate) fn owner(&self) -> &Owner {
@@ -205,19 +215,13 @@ impl Api {
     }
 
     async fn send_check(&self, request: RequestBuilder) -> Result<Option<String>> {
+        if self.only_reads {
+            return Ok(Some("this token only reads, so the site has not checked this change".to_owned()));
+        }
         match self.send_while(request, |error| is_transient(error) && !is_busy(error)).await {
             Err(error) if is_busy(&error) => Ok(Some(format!("the site cannot check this request now: {error}"))),
-            Err(Error::Refused { status: StatusCode::FORBIDDEN, .. }) if self.only_reads().await => {
-                Ok(Some("this token only reads, so the site has not checked this change".to_owned()))
-            }
             decided => decided.map(|answer| answer.warning),
         }
-    }
-
-    /// Returns true if the token may ask for no check at all. Any other learns that an empty check lacks its request.
-    async fn only_reads(&self) -> bool {
-        let Ok(empty) = self.request(Method::POST, &["request-checks"]) else { return false };
-        matches!(self.send(empty.json(&json!({}))).await, Err(Error::Refused { status: StatusCode::FORBIDDEN, .. }))
     }
 
     fn request(&self, method: Method, path: &[&str]) -> Result<RequestBuilder> {

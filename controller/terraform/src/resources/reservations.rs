@@ -12,13 +12,14 @@ use crate::{
     plan::Warning,
 };
 
-/// Returns a warning if a reservation for the server's type ends within the provider's timeout.
+/// Returns a warning if a reservation for the server's type and rack ends within the provider's timeout.
 pub(super) async fn warn_of_ending(api: &Api, server: &Object) -> Result<Option<Warning>> {
     let Some(deadline) = SystemTime::now().checked_add(api.timeout()) else { return Ok(None) };
     let ends_soon = |reservation: &&Json| {
         let end =
             text(&reservation["ends_at"]).parse::<Timestamp>().ok().and_then(|end| SystemTime::try_from(end).ok());
         reservation["type"] == server.text("type")
+            && ["", server.text("rack")].contains(&text(&reservation["rack"]))
             && reservation["state"] != "ended"
             && end.is_some_and(|end| end < deadline)
     };

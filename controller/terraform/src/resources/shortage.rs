@@ -30,12 +30,17 @@ fn remark_on_broken(check: &Json) -> &'static str {
 
 /// Ends such a refusal with a `remark`, which is a sentence or empty, and with what the tenant can do.
 pub(super) fn with_way_out(mut refusal: Error, remark: &str) -> Error {
+    // A host that is released first may go to another tenant, so that helps only against the quota.
+    let way_out = if refusal.has_reason("quota_exceeded") {
+        "Create fewer servers, apply deletions first, or ask the site's operators for more"
+    } else {
+        "Create fewer servers, or ask the site's operators for more hosts"
+    };
     if lacks_hosts(&refusal)
         && let Error::Refused { message, .. } = &mut refusal
     {
         // The site names its field `count`, which is not OpenTofu's.
         let cause = message.trim_start_matches("count: ");
-        let way_out = "Create fewer servers, apply deletions first, or ask the site's operators for more";
         *message = format!("{cause}. {}", format!("{remark} {way_out}").trim_start());
     }
     refusal

@@ -87,6 +87,11 @@ async fn every_report_has_the_same_counts_and_a_short_reservation_is_named() {
     let short = json!({ "name": "acme", "tenant": "acme", "type": "gpu-8", "count": 5, "rack": "r1" });
     let response = operator.send("POST reservations", short, &[]).await;
     assert_eq!(response.headers()["x-warning"], "the site lacks 1 of the 5 hosts of `acme`");
+    let (_, refusal) = acme.call("POST servers", json!({ "name": "all", "type": "gpu-8", "count": 5 })).await;
+    assert!(refusal.to_string().contains("; the site lacks 1 of the 5 hosts of the reservation `acme`"), "{refusal}");
+    let (_, refusal) = globex.call("POST servers", json!({ "name": "all", "type": "gpu-8", "count": 5 })).await;
+    let refusal = refusal.to_string();
+    assert!(refusal.contains("; other tenants' reservations lack hosts") && !refusal.contains("acme"), "{refusal}");
     operator.must("PATCH reservations/acme", json!({ "count": 1 })).await;
 
     let (_, csv) = market.sitectl(&operator.viewer(&market).await, "capacity -o csv").await;

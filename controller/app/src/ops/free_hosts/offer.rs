@@ -73,6 +73,33 @@ impl Operations {
         }
         Offer { ops: self, site, outlook, ledger, used_up: BTreeSet::new() }
     }
+
+    /// Says how reservations bear on a tenant's request for hosts of these types that was refused. It counts the hosts that
+    /// are on their way as free, and names no other tenant.
+    pub(in crate::ops) async fn reservation_remark(
+        &self,
+        site: &SiteCache,
+        tenant: &str,
+        types: &BTreeSet<String>,
+        outlook: &Outlook,
+    ) -> Option<String> {
+        if !site.reservations.all().iter().any(|one| types.contains(&one.instance_type)) {
+            return None;
+        }
+        let outlook = outlook.soon();
+        let offer = self.offer(site, "", &outlook).await;
+        let covers = offer.ledger.covers().filter(|(one, _)| types.contains(&one.instance_type));
+        let (own, others): (Vec<_>, Vec<_>) = covers.partition(|(one, _)| one.tenant == tenant);
+        if let Some((Reservation { name, hosts, .. }, cover)) = own.iter().find(|(_, cover)| cover.missing > 0) {
+            Some(format!("the site lacks {} of the {hosts} hosts of the reservation `{name}`", cover.missing))
+        } else if others.iter().any(|(_, cover)| cover.missing > 0) {
+            Some("other tenants' reservations lack hosts, and get those that become free first".to_owned())
+        } else if others.iter().any(|(_, cover)| cover.held > 0) {
+            Some("some free hosts are reserved for other tenants".to_owned())
+        } else {
+            None
+        }
+    }
 }
 
 /// Returns the reservations that have not ended, with the instances that count for them, and without free hosts.

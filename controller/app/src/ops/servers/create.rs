@@ -226,7 +226,7 @@ impl Operations {
                 _ => return Err(order.with_own_field(refusal)),
             }
         }
-        Err(last_refusal.unwrap_or_else(|| demand.no_capacity()))
+        Err(last_refusal.unwrap_or_else(|| demand.no_capacity(None)))
     }
 
     /// Returns what a caller should know of a request for servers that will be accepted all the same.

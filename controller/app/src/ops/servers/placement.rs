@@ -97,9 +97,10 @@ impl Operations {
                 }
             }
         }
+        let remark = self.reservation_remark(cache, order.tenant.as_str(), &order.types, demand.outlook).await;
         // The states and the alerts of hosts are the operators'.
         if order.count > 1 || caller.role().is_for_tenants() {
-            return Err(demand.no_capacity());
+            return Err(demand.no_capacity(remark));
         }
         let mut skipped = SkippedHosts::default();
         for record in groups.iter().flatten() {
@@ -109,7 +110,7 @@ impl Operations {
             }
         }
         if skipped.is_empty() {
-            return Err(demand.no_capacity());
+            return Err(demand.no_capacity(remark));
         }
         Err(OpError::FailedPrecondition(skipped.describe(&order.template)).because(Reason::NoCapacity).about("count"))
     }
@@ -180,8 +181,8 @@ impl Demand<'_> {
         take_hosts(offer, self.order, Box::new(others.into_iter()), self.outlook.horizon, wanted).await.len() == wanted
     }
 
-    /// Returns the refusal for too few free hosts.
-    pub(super) fn no_capacity(&self) -> DetailedError {
+    /// Returns the refusal for too few free hosts. It ends with the `remark` on reservations, if there is one.
+    pub(super) fn no_capacity(&self, remark: Option<String>) -> DetailedError {
         let Order { count, types, location, template, .. } = self.order;
         let mut why = match (count, Vec::from_iter(types).as_slice()) {
             (1, [only]) => format!("there is no free host of type `{only}`"),
@@ -205,6 +206,15 @@ impl Demand<'_> {
         } else if !location.key.is_empty() {
             why = format!("{why} with one `{key}`");
         }
-        field_error(OpError::FailedPrecondition, "count", why.trim_end_matches(',')).because(Reason::NoCapacity)
+        let why = with_remark(why.trim_end_matches(','), remark);
+        field_error(OpError::FailedPrecondition, "count", why).because(Reason::NoCapacity)
+    }
+}
+
+/// Adds to the cause of a refusal what reservations have to do with it.
+pub(super) fn with_remark(why: &str, remark: Option<String>) -> String {
+    match remark {
+        Some(remark) => format!("{why}; {remark}"),
+        None => why.to_owned(),
     }
 }

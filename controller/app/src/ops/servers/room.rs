@@ -31,6 +31,7 @@ use super::{
     labels::{PLACEMENT_GROUP, SAME, label, placement_group_size},
     neighbours::{Location, RACK, shared_key},
     order::Order,
+    placement::with_remark,
 };
 use crate::ops::{
     context::Operations,
@@ -145,6 +146,8 @@ impl Operations {
             let why = format!(
                 "no `{key}` has room for {wanted} instances of this type{beside}: wait for hosts, or state a smaller size"
             );
+            let remark = self.reservation_remark(cache, order.tenant.as_str(), &order.types, &outlook).await;
+            let why = with_remark(&why, remark);
             return Err(
                 field_error(OpError::FailedPrecondition, "placement_group_size", why).because(Reason::NoCapacity)
             );

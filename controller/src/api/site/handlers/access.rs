@@ -27,6 +27,7 @@ pub(super) async fn get_caller(service: &SiteService, request: Request<()>) -> S
         tenant: caller.tenant().unwrap_or_default().to_owned(),
         reads_server_options: true,
         checks_by_allocation: true,
+        only_reads: caller.only_reads(),
         tenant_created_at: own_tenant.unwrap_or_default().created_at,
         ..Default::default()
     };
