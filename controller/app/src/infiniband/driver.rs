@@ -34,7 +34,7 @@ use std::{
 
 use fleet::{
     HostRecord, IbPartition, SiteCache,
-    infiniband::{Cabling, HostPorts, Membership, Standing},
+    infiniband::{Cabling, HostPorts, Membership, MovedAdapters, Standing},
 };
 use prost::Message as _;
 use proto::{
@@ -396,16 +396,19 @@ fn version_of(config: &FabricConfig) -> String {
     data_encoding::HEXLOWER.encode(&digest[..VERSION_BYTES])
 }
 
-/// Compares the reported cables with those that the hosts are known to have.
+/// Compares the reported cables, and the adapters that BMCs show, with those that the hosts are known to have.
 fn locate_ports(hosts: &mut [ExaminedHost], report: Option<&FabricStatus>) {
     let Some(report) = report.filter(|report| report.is_read) else { return };
     let mut cabling = Cabling::of(report);
     for host in hosts.iter() {
         cabling.learn(&host.record.host.name, &host.stored);
     }
+    let moved = MovedAdapters::among(hosts.iter().map(|host| (host.record.host.name.as_str(), &host.stored)));
     let now = Timestamp::now();
     for host in hosts {
         cabling.locate(&mut host.next, now);
+        let is_on = || crate::power::is_watched(&host.record) && !crate::power::is_off(&host.record);
+        moved.doubt(&host.record.host.name, &mut host.next, is_on, &cabling, now);
         if !host.next.strangers().is_empty() && crate::power::is_off(&host.record) {
             cabling.distrust_strangers(&mut host.next);
         }

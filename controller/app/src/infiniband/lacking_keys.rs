@@ -58,11 +58,13 @@ pub(crate) fn lacking_keys(site: &SiteCache, switches: &rules::Site, report: &Fa
             if standing.asked.keys().any(|sibling| has_key(sibling, partition.pkey)) {
                 lacking.doubts.push(doubt);
             } else {
+                let mut condition = "";
                 if switches.sensors && standing.stored.has_serials() {
                     lacking.to_compare.push(doubt);
+                    condition = " once its BMC has shown the same adapters as in the backup";
                 }
                 lacking.openings.insert(types::one_line(&format!(
-                    "`resume --force` OPENS for instance {} of {}: the InfiniBand partition `{}`, unless you run \
+                    "`resume --force` OPENS for instance {} of {}: the InfiniBand partition `{}`{condition}, unless you run \
                      `sitectl instance update --ib none` for it. Do that also if the adapters of {} may have been mixed up \
                      since the backup",
                     instance.id_and_name(),

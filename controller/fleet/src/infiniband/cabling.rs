@@ -224,7 +224,7 @@ impl Cabling {
     }
 
     /// Returns true if the port's GUID is on the fabric. Some subnet managers name no cables.
-    fn shows(&self, port: &Port) -> bool {
+    pub(super) fn shows(&self, port: &Port) -> bool {
         if self.cables.is_empty() { matches!(port.link, Link::Active(_)) } else { self.cables.contains_key(&port.guid) }
     }
 

@@ -1,6 +1,6 @@
 //! Stores which serial numbers a host's adapters are expected to have, and says what a repair does to that.
 
-use std::mem;
+use std::{mem, ops::Not};
 
 use serde::{Deserialize, Serialize};
 
@@ -16,6 +16,15 @@ pub(super) struct AdapterSerials {
     /// This is that reading, as long as something is `replaced`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(super) shown: Vec<String>,
+    /// These of the known ones have come without replacing any, as into an empty slot.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) added: Vec<String>,
+    /// These of the known ones are new in another host, by that host's BMC.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) elsewhere: Vec<String>,
+    /// A witness has since shown that this host still has them.
+    #[serde(skip_serializing_if = "Not::not")]
+    pub(super) is_elsewhere_refuted: bool,
 }
 
 impl AdapterSerials {
@@ -29,6 +38,12 @@ impl AdapterSerials {
         if !has_same_guids || !self.replaced.is_empty() {
             *self = Self::default();
         }
+        self.refute_elsewhere();
+    }
+
+    /// Takes a witness's word against the other hosts' BMCs. Otherwise the doubt that it ends would come back at once.
+    pub(super) fn refute_elsewhere(&mut self) {
+        self.is_elsewhere_refuted = !self.elsewhere.is_empty();
     }
 
     /// Takes an operator's word that the host has its listed adapters. What the BMC has shown last becomes the norm, so that
@@ -37,12 +52,14 @@ impl AdapterSerials {
         if !self.replaced.is_empty() {
             *self = Self { known: mem::take(&mut self.shown), ..Self::default() };
         }
+        self.refute_elsewhere();
     }
 
     /// Takes an operator's word that the host has other adapters now. If the BMC has not shown that, its next reading counts.
     pub(super) fn accept_other_adapters(&mut self) {
         if self.replaced.is_empty() {
             self.known.clear();
+            self.added.clear();
         }
         self.confirm();
     }

@@ -21,7 +21,7 @@
 //! 2. The driver `infiniband` assigns each port a partition or none: [`Port::want`].
 //! 3. A reading confirms the assignment, or shows surplus keys: [`Port::take`].
 //! 4. A port on another host's cable is in doubt, and loses its assignment: [`Cabling::locate`]. An inventory,
-//!    [`HostPorts::take_serials`] or an operator ends the doubt.
+//!    [`HostPorts::take_serials`] or an operator ends the doubt. [`MovedAdapters`] raises it by what other hosts' BMCs show.
 //! 5. [`Standing`] compares the stored ports with the instance's request, for rules, tenants and operators.
 //!
 //! # Limits
@@ -31,6 +31,7 @@
 
 mod cabling;
 mod known_serials;
+mod moved_adapters;
 mod place;
 mod port;
 mod port_state;
@@ -43,9 +44,10 @@ mod standing;
 mod tests;
 
 pub use cabling::Cabling;
+pub use moved_adapters::MovedAdapters;
 pub use place::{Cable, Place};
 pub use port::{Link, Membership, Port};
 pub use port_state::PortState;
 pub use ports::{FabricState, HostPorts, MissingPort};
 pub use repair::WrongSlot;
-pub use standing::Standing;
+pub use standing::{Standing, partition_of};

@@ -37,6 +37,8 @@ pub(super) enum Doubt {
     Displaced { by: Guid, host: String },
     /// The host's BMC shows another adapter in place of the one with this serial number.
     Serial { replaced: String },
+    /// The BMC of that other host shows the adapter with this serial number, which was this host's.
+    Moved { serial: String, seen_in: String },
     /// After a restore, the port lacked this key while other ports of its host had it. The backup may lack a doubt.
     Restored { lacked: PKey },
     /// The port may be the other half of that host's mix-up. This also ends once no doubt from a restore is left.
@@ -183,6 +185,12 @@ impl Place {
         self.doubt.is_some()
     }
 
+    /// Returns true if a GUID that is not the host's is on the port's cable, or was when the doubt began.
+    #[must_use]
+    pub fn has_stranger(&self) -> bool {
+        self.stranger.is_some()
+    }
+
     pub(super) fn is_doubted_only_by_serial(&self) -> bool {
         matches!(self.doubt, Some(Doubt::Serial { .. })) && self.stranger.is_none()
     }
@@ -212,6 +220,9 @@ impl Place {
             Doubt::Displaced { host, .. } => format!("may be in {host}, whose adapter has taken its place"),
             Doubt::Serial { replaced } => {
                 format!("may be in another machine, as the BMC no longer shows the adapter {replaced}")
+            }
+            Doubt::Moved { serial, seen_in } => {
+                format!("may be in {seen_in}, whose BMC shows this host's adapter {serial}")
             }
             Doubt::Restored { lacked } => {
                 format!("may be in another machine, as it had lost the key {lacked} before the site was restored")

@@ -37,10 +37,21 @@ impl HostPorts {
         self.serials.shown.clear();
         if self.has_serials() && known.len() == reading.len() {
             self.ports.iter_mut().for_each(|port| port.place.witness());
+            self.serials.refute_elsewhere();
         }
         if !self.ports.iter().any(|port| port.place.is_in_doubt()) {
+            if !self.serials.is_empty() {
+                self.serials.added.extend(without(&shown, &self.serials.known));
+            }
             self.serials.known = shown;
         }
+    }
+
+    /// Returns the serial numbers that the BMC shows, and that the host has not had from the start.
+    pub(super) fn new_serials(&self) -> Vec<String> {
+        let mut new = without(&self.serials.shown, &self.serials.known);
+        new.extend_from_slice(&self.serials.added);
+        new
     }
 
     /// Puts all ports in doubt if the BMC has lost more adapters than the fabric accounts for. So an ordinary replacement,
@@ -60,7 +71,7 @@ impl HostPorts {
     }
 
     /// Returns the adapters that have such a port.
-    fn adapters_where(&self, is_counted: impl Fn(&Port) -> bool) -> BTreeSet<&str> {
+    pub(super) fn adapters_where(&self, is_counted: impl Fn(&Port) -> bool) -> BTreeSet<&str> {
         self.ports.iter().filter(|port| !port.is_gone && is_counted(port)).map(Port::adapter).collect()
     }
 }

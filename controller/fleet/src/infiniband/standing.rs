@@ -54,7 +54,7 @@ impl<'a> Standing<'a> {
         let mut asked = BTreeMap::new();
         let mut missing = 0;
         for interface in requested_interfaces(record) {
-            let Some(partition) = interface.ib_partition_id.as_ref().and_then(|id| id.value.parse().ok()) else {
+            let Some(partition) = partition_of(interface) else {
                 continue;
             };
             match stored.named_by(interface) {
@@ -208,6 +208,12 @@ impl<'a> Standing<'a> {
     fn port_names(&self, is_listed: impl Fn(&Port) -> bool) -> Vec<String> {
         self.stored.ports.iter().filter(|port| is_listed(port)).map(Port::name).collect()
     }
+}
+
+/// Returns the partition that an interface asks for.
+#[must_use]
+pub fn partition_of(interface: &InstanceIbInterfaceConfig) -> Option<IbPartitionId> {
+    interface.ib_partition_id.as_ref()?.value.parse().ok()
 }
 
 /// Returns the InfiniBand interfaces that the host's instance asks for. A released instance asks for none.

@@ -3,7 +3,7 @@
 use proto::fabric::{CableReading, FabricStatus, PortReading};
 use types::{Timestamp, infiniband::Guid};
 
-use super::{Cabling, HostPorts, Port};
+use super::{Cabling, HostPorts, MovedAdapters, Port};
 
 const NAMES: [&str; 2] = ["host-1", "host-2"];
 const SLOT: &str = "0000:3b:00.0/1";
@@ -31,6 +31,8 @@ struct Rack {
     cables: [u32; 2],
     /// The BMCs show serial numbers, which are read before each survey.
     has_serials: bool,
+    /// The second host's BMC has not been read since the start.
+    is_second_bmc_dead: bool,
     /// The operator names the GUID of another adapter, and does not only say that the adapters have moved.
     reads_labels: bool,
     /// The adapters and the cables were like this at the last survey.
@@ -60,6 +62,7 @@ impl Rack {
             adapters,
             cables,
             has_serials,
+            is_second_bmc_dead: false,
             reads_labels: false,
             surveyed: (adapters, cables),
             early_answer: None,
@@ -89,7 +92,8 @@ impl Rack {
 
     fn read_serials(&mut self) {
         if self.has_serials {
-            for (host, guid) in self.hosts.iter_mut().zip(self.adapters) {
+            let read = if self.is_second_bmc_dead { 1 } else { 2 };
+            for (host, guid) in self.hosts.iter_mut().zip(self.adapters).take(read) {
                 host.take_serials(&[Some(format!("MT{}", guid.number()))]);
             }
         }
@@ -115,7 +119,11 @@ impl Rack {
     fn locate(&mut self, report: &FabricStatus) {
         let mut cabling = Cabling::of(report);
         NAMES.iter().zip(&self.hosts).for_each(|(name, host)| cabling.learn(name, host));
-        self.hosts.iter_mut().for_each(|host| cabling.locate(host, Timestamp::default()));
+        let moved = MovedAdapters::among(NAMES.into_iter().zip(&self.hosts));
+        for (name, host) in NAMES.into_iter().zip(&mut self.hosts) {
+            cabling.locate(host, Timestamp::default());
+            moved.doubt(name, host, || true, &cabling, Timestamp::default());
+        }
     }
 
     fn inventory(&mut self) {
@@ -202,6 +210,49 @@ fn no_key_is_in_the_wrong_host_unless_adapters_move_unseen_with_their_cables() {
 #[test]
 fn no_key_is_in_the_wrong_host_if_the_bmcs_show_serials() {
     explore(&Rack::new(true), &mut Vec::new(), 5);
+}
+
+#[test]
+fn one_bmc_is_enough_to_take_both_keys_from_adapters_that_have_moved_with_their_cables() {
+    let rack = Rack { is_second_bmc_dead: true, ..Rack::new(true) };
+    let swapped = rack.after(&[Step::SwapAdapters, Step::SwapCables, Step::Survey]);
+    assert!(!swapped.has_key_in_wrong_host());
+    assert_eq!(
+        swapped.hosts[1].ports[0].place.conflicts(),
+        ["may be in host-1, whose BMC shows this host's adapter MT11"]
+    );
+    assert!(Rack { reads_labels: true, ..swapped.clone() }.settles());
+
+    let mut vouched = swapped;
+    vouched.hosts[1].confirm_adapters();
+    vouched.survey();
+    assert!(!vouched.has_alert(1), "an operator's word always ends the doubt");
+}
+
+/// Returns which of its two ports the second of three hosts has in doubt, after the first one's BMC has shown `shown`.
+fn doubts_by_other_bmc(shown: &[&str], on_fabric: &[u64], is_on: bool) -> [bool; 2] {
+    let names = ["host-1", "host-2", "host-3"];
+    let mut hosts: [HostPorts; 3] = Default::default();
+    let some = |serials: &[&str]| Vec::from_iter(serials.iter().map(|serial| Some((*serial).to_owned())));
+    for ((host, first), serials) in hosts.iter_mut().zip([1, 3, 5]).zip([["A", "B"], ["C", "none"], ["E", "none"]]) {
+        let second = Port { slot: "0000:4c:00.0/1".into(), ..port(Guid::new(first + 1).unwrap()) };
+        host.take_inventory(vec![port(Guid::new(first).unwrap()), second]);
+        host.take_serials(&some(&serials));
+    }
+    hosts[0].take_serials(&some(shown));
+    let cable = |guid: &u64| CableReading { guid: *guid, switch_guid: 1, switch_port: u32::try_from(*guid).unwrap() };
+    let cabling = Cabling::of(&FabricStatus { cables: on_fabric.iter().map(cable).collect(), ..Default::default() });
+    let moved = MovedAdapters::among(names.into_iter().zip(&hosts));
+    moved.doubt(names[1], &mut hosts[1], || is_on, &cabling, Timestamp::default());
+    [0, 1].map(|at| hosts[1].ports[at].place.is_in_doubt())
+}
+
+#[test]
+fn another_hosts_bmc_raises_a_doubt_only_where_the_fabric_does_not_explain_the_move() {
+    assert_eq!(doubts_by_other_bmc(&["C", "B"], &[3], false), [true, false], "a host that is off shows a port");
+    assert_eq!(doubts_by_other_bmc(&["A", "B", "C"], &[3, 4], true), [true, true], "it is in a slot that was empty");
+    assert_eq!(doubts_by_other_bmc(&["C", "B"], &[4], true), [false, false], "its GUID has left the fabric");
+    assert_eq!(doubts_by_other_bmc(&["none", "B"], &[3, 4], true), [false, false], "several hosts show this text");
 }
 
 #[test]

@@ -1,11 +1,12 @@
 //! Adapters and cables that are lost, replaced or mixed up. A port's first cable has the number of its GUID's last digits.
 
 use app::drivers::Infiniband;
+use fleet::infiniband::HostPorts;
 use proto::{
     common::InstanceId,
     fabric::CableReading,
     forge::{TenantState, forge_server::Forge as _, machine_discovery_info::DiscoveryData},
-    site::{AcceptPartsRequest, AcceptedParts, ResumeSiteRequest, site_server::Site as _},
+    site::{AcceptPartsRequest, AcceptedParts, ReachRequest, ResumeSiteRequest, site_server::Site as _},
 };
 use serde_json::json;
 use tonic::{Code, Request, Status};
@@ -82,6 +83,27 @@ impl Fabric {
         Ok(self.operators.accept_parts(Request::new(request)).await?.into_inner())
     }
 
+    /// Stores that the BMC of host `n` has shown these serial numbers of its two adapters.
+    async fn show_serials(&self, n: usize, serials: [&str; 2]) {
+        let mut ports = HostPorts::of(&self.store.read().await.unwrap().host_record(&host(n)).await.unwrap());
+        ports.take_serials(&serials.map(|serial| Some(serial.to_owned())));
+        self.write(async |tx| tx.put_finding(&host(n), &ports.finding(Timestamp::now())).await.unwrap()).await;
+    }
+
+    /// Pauses the site as a restore would, and resumes it by force.
+    async fn resume_after_restore(&mut self) -> Vec<String> {
+        let now = Timestamp::now().micros().to_string();
+        self.write(async |tx| tx.put_site_note("restored_at", &now).await.unwrap()).await;
+        self.store.load_pause().await.unwrap();
+        self.round().await;
+        let request = ResumeSiteRequest { force: true, ..Default::default() };
+        let resumed = self.operators.resume_site(Request::new(request)).await.unwrap().into_inner();
+        for n in 1..=3 {
+            self.set_trust(n, fleet::DatabaseTrust::Vouched).await;
+        }
+        resumed.next_steps
+    }
+
     async fn details(&self, id: &InstanceId) -> String {
         self.instance(id).await.status.unwrap().tenant.unwrap().state_details
     }
@@ -151,17 +173,8 @@ async fn a_restore_from_before_a_mix_up_gives_no_key_back() {
     let database = Database::sqlite();
     let (mut site, _) = Fabric::cabled(&database).await;
     site.odd = [(guid(1, 1), active(&[0x7fff])), (guid(1, 2), active(&[0x801a, 0x7fff]))].into();
-    let now = Timestamp::now().micros().to_string();
-    site.write(async |tx| tx.put_site_note("restored_at", &now).await.unwrap()).await;
-    site.store.load_pause().await.unwrap();
-    site.round().await;
-
-    let request = ResumeSiteRequest { force: true, ..Default::default() };
-    let resumed = site.operators.resume_site(Request::new(request)).await.unwrap().into_inner();
-    assert!(resumed.next_steps.concat().contains("0x0002c90300000101 in 0000:01:00.0/1 of host-1"), "{resumed:?}");
-    for n in 1..=3 {
-        site.set_trust(n, fleet::DatabaseTrust::Vouched).await;
-    }
+    let steps = site.resume_after_restore().await;
+    assert!(steps.concat().contains("0x0002c90300000101 in 0000:01:00.0/1 of host-1"), "{steps:?}");
     site.odd.clear();
     site.round().await;
     assert_eq!(site.keys(1).await, [NO_KEY, RED]);
@@ -170,6 +183,50 @@ async fn a_restore_from_before_a_mix_up_gives_no_key_back() {
     site.round().await;
     assert_eq!(site.keys(1).await, [RED; 2]);
     assert_eq!(site.alerts(3).await, [""; 0]);
+}
+
+#[tokio::test]
+async fn after_a_restore_a_host_without_its_key_gets_it_back_only_once_its_bmc_shows_the_same_serials() {
+    for (shown, key) in [(["MT1", "MT2"], RED), (["MT1", "MT9"], NO_KEY)] {
+        let database = Database::sqlite();
+        let mut site = Fabric::with_sensors(&database).await;
+        site.member(1, &site.partition("red").await).await;
+        site.plug_as_built().await;
+        site.show_serials(1, ["MT1", "MT2"]).await;
+        site.odd = [1, 2].map(|port| (guid(1, port), active(&[0x7fff]))).into();
+        site.resume_after_restore().await;
+        site.odd.clear();
+        site.round().await;
+        assert_eq!(site.keys(1).await, [NO_KEY; 2]);
+
+        site.show_serials(1, shown).await;
+        site.round().await;
+        assert_eq!(site.keys(1).await, [key; 2], "{shown:?}");
+    }
+}
+
+#[tokio::test]
+async fn two_members_do_not_reach_each_other_while_all_ports_of_one_are_in_doubt() {
+    let database = Database::sqlite();
+    let mut site = Fabric::start(&database).await;
+    let partition = site.partition("red").await;
+    let request = ReachRequest {
+        instance_id: site.member(1, &partition).await.value,
+        destination: site.member(2, &partition).await.value,
+        protocol: "infiniband".into(),
+        ..Default::default()
+    };
+    site.plug_as_built().await;
+    let mut answers = Vec::new();
+    for port in [1, 2] {
+        site.unplug(guid(3, port));
+        site.plug(guid(1, port), u32::try_from(0x300 + port).unwrap());
+        site.round().await;
+        site.round().await;
+        answers.push(site.operators.explain_reach(Request::new(request.clone())).await.unwrap().into_inner());
+    }
+    assert!(answers[0].permitted, "{answers:?}");
+    assert!(!answers[1].permitted && answers[1].reason.ends_with("adapters may be mixed up"), "{answers:?}");
 }
 
 #[tokio::test]

@@ -74,12 +74,28 @@ impl Fabric {
 
     /// With this rest of each report, too.
     async fn reporting(database: &Database, file: &str, edit: fn(String) -> String, status: FabricStatus) -> Self {
+        Self::with_switches(database, file, edit, status, bare_site()).await
+    }
+
+    /// Starts a site that also reads its BMCs' sensors, although no driver does that here.
+    async fn with_sensors(database: &Database) -> Self {
+        let status = FabricStatus { is_read: true, is_complete: true, ..Default::default() };
+        Self::with_switches(database, POOL, |text| text, status, rules::Site { sensors: true, ..bare_site() }).await
+    }
+
+    async fn with_switches(
+        database: &Database,
+        file: &str,
+        edit: fn(String) -> String,
+        status: FabricStatus,
+        others: rules::Site,
+    ) -> Self {
         let file = SiteFile::parse("site.yaml", file).unwrap();
         let switches = rules::Site {
             fabric_agent: true,
             fabric: file.infiniband.map(Arc::new),
             skus: Arc::new(file.skus),
-            ..bare_site()
+            ..others
         };
         let files = app::read_pack_dir(&shipped_pack()).unwrap().into_iter();
         let files = files.filter(|file| file.path.ends_with(".rhai")).map(|file| (file.path, edit(file.text)));

@@ -13,7 +13,8 @@ use crate::ops::error::OpError;
 pub(super) fn trusted_strangers(host: &Host, ports: &HostPorts, word: &Word) -> Result<Vec<(String, Guid)>, OpError> {
     let strangers = ports.strangers_by_slot();
     if let Some(mix_up) = other_meaning(host, ports, &strangers, word) {
-        return Err(ask_what_moved(host, &mix_up));
+        let has_other_guids = ports.ports.iter().any(|port| port.place.has_stranger());
+        return Err(if has_other_guids { ask_what_moved(host, &mix_up) } else { ask_whether_moved(host, &mix_up) });
     }
     if strangers.is_empty() {
         return match unknown_adapter(ports, word) {
@@ -109,6 +110,16 @@ pub(super) fn ask_what_moved(host: &Host, mix_up: &str) -> OpError {
         "{mix_up}. Look which adapter is in each of these slots of {}, because the wrong answer can join two tenants. Give \
          `--moved cables` if each has the one that the site lists, `--moved adapters` if each has the one that was seen on \
          its cable, and otherwise `--port SLOT=GUID` for each",
+        host.name
+    ))
+}
+
+/// Asks like [`ask_what_moved`] where no other GUID was on the host's cables, so that `--moved adapters` would name none.
+fn ask_whether_moved(host: &Host, mix_up: &str) -> OpError {
+    OpError::FailedPrecondition(format!(
+        "{mix_up}. Look which adapter is in each of these slots of {}, because the wrong answer can join two tenants. Give \
+         `--moved cables` if each has the one that the site lists, even if no cable has moved, and otherwise \
+         `--port SLOT=GUID` for each",
         host.name
     ))
 }
