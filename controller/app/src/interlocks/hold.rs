@@ -20,7 +20,7 @@ use rules::{Harm, RuleSet, Snapshot};
 use super::{
     custody::Possession,
     kept_disks::KeptDisks,
-    other_instance::{has_instance_ended, lost_instance},
+    other_instance::{has_instance_ended, lost_instance, serves_own_instance},
     retirement::Retirement,
     tenancy::Tenancy,
     unknown_tenant::Doubt,
@@ -178,6 +178,10 @@ impl Hold {
                  `sitectl dpu accept {dpu}` lets its release go on, which erases the host"
                 )
             }
+            Cause::Doubt(Doubt::Fenced(dpu)) if serves_own_instance(record) => format!(
+                "DPU {dpu} runs a version that this site never gave, for the host's instance. `sitectl dpu show {dpu}` says \
+                 what `sitectl dpu accept {dpu}` would open and cut"
+            ),
             Cause::Doubt(Doubt::Fenced(dpu)) => format!(
                 "DPU {dpu} runs a version that this site never gave, perhaps for a tenant. `sitectl instance adopt {host}` \
                  keeps an instance that the site lacks. `sitectl dpu accept {dpu}` replaces the version, which \

@@ -33,15 +33,26 @@ pub(crate) fn lost_instance(record: &HostRecord) -> Option<InstanceId> {
     fenced.filter_map(|dpu| Served::by(record, &dpu.id).instance).find(|served| Some(*served) != own)
 }
 
+/// Returns true if a DPU of the host serves the instance that the database has there, and no fenced one serves another.
+pub(super) fn serves_own_instance(record: &HostRecord) -> bool {
+    let Some(own) = &record.instance else { return false };
+    lost_instance(record).is_none()
+        && record.dpus.iter().any(|dpu| Served::by(record, &dpu.id).instance == Some(own.id))
+}
+
 /// Returns true if the database's instance is no longer on the host, whether or not another one has followed it.
 pub(crate) fn is_instance_gone(record: &HostRecord) -> bool {
     has_instance_ended(record) || runs_other_instance(record)
 }
 
+/// True if the database has the host on the network of an instance.
+pub(crate) fn is_instance_connected(record: &HostRecord) -> bool {
+    record.instance.is_some() && !record.host.use_admin_network
+}
+
 /// True if the database has the host on the network of an instance, while another instance's system may run on it.
 pub(crate) fn runs_other_instance(record: &HostRecord) -> bool {
-    let is_connected = record.instance.is_some() && !record.host.use_admin_network;
-    is_connected && (lost_instance(record).is_some() || OTHER_INSTANCE.is_set(record))
+    is_instance_connected(record) && (lost_instance(record).is_some() || OTHER_INSTANCE.is_set(record))
 }
 
 /// True if the database has the host on its tenant's network, while its primary DPU runs a later version without an
@@ -58,5 +69,5 @@ pub(crate) fn has_instance_ended(record: &HostRecord) -> bool {
     // A poll can fence a DPU before it has reported what it runs.
     let served = Served::by(record, &primary.id);
     let serves_nobody = served.network_version == Some(later) && served.instance.is_none();
-    record.instance.is_some() && !record.host.use_admin_network && serves_nobody
+    is_instance_connected(record) && serves_nobody
 }

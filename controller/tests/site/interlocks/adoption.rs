@@ -16,7 +16,8 @@ use super::{
     hold, reach, settle,
 };
 use crate::support::{
-    DPUS, ManagedSite, TENANT, acknowledgement, allocation, dpu, for_virtual, host, interface, interface_at, settings,
+    DPUS, Desk, ManagedSite, TENANT, acknowledgement, allocation, dpu, for_virtual, host, interface, interface_at,
+    settings,
 };
 
 struct Backup(tempfile::TempDir);
@@ -505,6 +506,61 @@ async fn a_quarantined_instance_is_adopted_after_a_second_restore_and_stays_in_q
         assert_eq!(config.instance_id, does_agent_keep_config.then_some(later));
         assert!(config.managed_host_config.unwrap().quarantine_state.is_some());
     }
+}
+
+#[tokio::test]
+async fn a_public_address_that_a_quarantine_hides_is_named_as_lost() {
+    let site = free_site(1).await;
+    let vpc = site.create_vpc().await;
+    let backup = Backup::of(&site).await;
+    rent(&site, 1, &vpc).await;
+    site.app.operations().set_quarantine(&Caller::new(Role::Operator, None), &host(1), None).await.unwrap();
+    let (site, mut reports) = backup.restore(site, 1).await;
+    reports[0].holdings.as_mut().unwrap().public_addresses = vec!["198.51.100.7".into()];
+    for report in reports {
+        site.report(report).await.unwrap();
+    }
+    let lost = adopt_all(&site, 1).await.remove(0).lost;
+    assert!(lost.iter().any(|what| what.starts_with("whether the public address 198.51.100.7 was")), "{lost:?}");
+}
+
+#[tokio::test]
+async fn the_alert_of_a_fenced_dpu_names_the_adoption_and_a_quarantine_that_the_backup_lacks() {
+    let site = free_site(1).await;
+    let vpc = site.create_vpc().await;
+    let backup = Backup::of(&site).await;
+    let id = rent(&site, 1, &vpc).await;
+    let (site, mut reports) = backup.restore(site, 1).await;
+    let mut alerts = Vec::new();
+    for is_quarantined in [false, true] {
+        reports[0].holdings.as_mut().unwrap().filters =
+            Some(forge::DpuFilters { is_quarantined, ..Default::default() });
+        site.report(reports[0].clone()).await.unwrap();
+        let record = site.record(1).await;
+        let entry = record.health[&dpu(1, 0)].iter().find(|entry| entry.report.source == fleet::HELD_SOURCE).unwrap();
+        let alert = entry.report.alerts[0].clone();
+        let way_out = format!("instance {}, which the site lacks. `sitectl instance adopt host-1`", id.value);
+        assert!(alert.message.contains(&way_out), "{alert:?}");
+        assert_eq!(alert.message.ends_with("blocks all traffic of its host"), is_quarantined);
+        alerts.push(alert);
+    }
+    assert_eq!(alerts[0].in_alert_since, alerts[1].in_alert_since);
+}
+
+#[tokio::test]
+async fn clearing_a_quarantine_promises_no_traffic_that_a_fenced_dpu_still_blocks() {
+    let site = free_site(1).await;
+    let vpc = site.create_vpc().await;
+    let backup = Backup::of(&site).await;
+    rent(&site, 1, &vpc).await;
+    let site = backup.restore_and_hear(site, 1).await;
+    resume(&site, true).await;
+    let desk = Desk::serving(site).await;
+    let clear = "dpu quarantine host-1 --clear";
+    assert!(desk.printed(clear).await.contains("its fenced DPU keeps any that it runs"));
+    desk.succeed("dpu quarantine host-1 --yes").await;
+    let answer = desk.printed(clear).await;
+    assert!(answer.contains("blocks its traffic until you adopt its instance"), "{answer}");
 }
 
 #[tokio::test]

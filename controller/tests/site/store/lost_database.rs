@@ -133,7 +133,7 @@ async fn a_request_that_says_what_runs_is_held_before_any_report(database: &Data
     let refusal = ask(&site, 1, &[(proto::RUNNING_VERSION, "V7-T1733950583707475")]).await.unwrap_err();
     assert_eq!(refusal.code(), Code::FailedPrecondition);
     let text = "it runs V7-T1733950583707475, which this site never gave: the database may be another one or a former one. \
-                It keeps what it runs until `sitectl dpu accept host-1-dpu0`";
+                It gets no configuration but a quarantine until `sitectl dpu accept host-1-dpu0`";
     assert!(refusal.message().ends_with(text), "{refusal}");
     assert_eq!(ask(&site, 1, &[]).await.unwrap_err().code(), Code::FailedPrecondition);
     assert_eq!(site.dirty.take().await, [host(1)]);

@@ -46,6 +46,7 @@ impl Adoption<'_> {
         self.forget_what_the_backup_had_under_way().await?;
         let instance = Box::pin(self.store_instance(caller, &vpcs, own_group)).await?;
         self.put_in_use().await?;
+        Box::pin(self.keep_memberships()).await?;
         self.prove(despite_settings).await?;
         let mut notice = "recovered after a loss of the site's database".to_owned();
         if !self.lost.is_empty() {

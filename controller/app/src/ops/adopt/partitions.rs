@@ -2,21 +2,26 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use fleet::{IbPartition, IbPartitionId, infiniband::Standing, network::Claims};
+use fleet::{
+    IbPartition, IbPartitionId,
+    infiniband::{Membership, Standing, partition_of},
+    network::Claims,
+};
 use proto::{ConfigVersion, forge};
 use types::infiniband::PKey;
 
 use super::adoption::{Adoption, refusal};
 use crate::{
     infiniband::{freed_keys, keys_by_port, next_key},
-    ops::error::OpError,
+    interlocks::Served,
+    ops::{error::OpError, infiniband::change_ports},
 };
 
 impl Adoption<'_> {
     /// Makes the partitions that the database lacks. It refuses unless each port would keep the key that it has.
     pub(super) async fn restore_partitions(&mut self) -> Result<(), OpError> {
+        let mut known = self.tx.partitions().await?;
         for (id, keys) in self.keys_by_partition().await? {
-            let known = self.tx.partitions().await?;
             let key = keys.first().copied();
             if keys.len() > 1 {
                 return Err(refusal(format!(
@@ -49,9 +54,39 @@ impl Adoption<'_> {
             self.steps.push(format!("makes its InfiniBand partition again, as `{}`", metadata.name));
             self.lost.push(format!("the name and labels of the partition that is now `{}`", metadata.name));
             let version = ConfigVersion::first(self.now.micros());
-            self.tx.put_partition(&IbPartition::new(id, self.reported.tenant.clone(), key, metadata, version)).await?;
+            let partition = IbPartition::new(id, self.reported.tenant.clone(), key, metadata, version);
+            self.tx.put_partition(&partition).await?;
+            known.push(partition);
         }
         Ok(())
+    }
+
+    /// Assigns each port of the stored instance the partition whose key it has already. The driver assigns nothing while the
+    /// site is paused, so the ports would otherwise seem to be leaving their partition.
+    pub(super) async fn keep_memberships(&mut self) -> Result<(), OpError> {
+        let record = self.tx.host_record(&self.reported.host).await?;
+        let switches = self.ops.queries.switches();
+        let Some((settings, standing)) = switches.fabric.as_ref().zip(Standing::of(&record, switches)) else {
+            return Ok(());
+        };
+        let Some(report) = self.ops.fabric.last_complete_report() else { return Ok(()) };
+        if standing.is_cut_off || standing.asked.is_empty() {
+            return Ok(());
+        }
+        let on_ports = keys_by_port(&report, settings.pool);
+        let partitions = self.tx.partitions().await?;
+        let now = self.now;
+        change_ports(self.tx, &record.host.id, |host| {
+            for port in host.ports.iter_mut().filter(|port| !port.place.is_in_doubt()) {
+                let asked = partitions.iter().find(|partition| standing.asked.get(&port.guid) == Some(&partition.id));
+                if let Some(partition) = asked
+                    && on_ports.get(&port.guid.number()).is_some_and(|keys| keys.contains(&partition.pkey))
+                {
+                    port.want(Some(Membership::of(partition)), now);
+                }
+            }
+        })
+        .await
     }
 
     /// Returns the key that the fabric shows on a port of any other reported instance in a partition.
@@ -71,9 +106,12 @@ impl Adoption<'_> {
     /// Returns a free key for a partition whose former key the host's quarantine has taken from its ports.
     async fn new_key(&mut self, partition: IbPartitionId, known: &[IbPartition]) -> Result<PKey, OpError> {
         let record = self.tx.host_record(&self.reported.host).await?;
-        if !record.is_quarantined() && self.reported.quarantine.is_none() {
+        // A quarantine that was cleared while the DPUs were fenced has taken the key, too.
+        let was_quarantined = record.dpus.iter().any(|dpu| Served::before_quarantine(&record, &dpu.id).is_some());
+        if !record.is_quarantined() && !was_quarantined && self.reported.quarantine.is_none() {
             return Err(refusal(format!(
-                "no port shows the key of its InfiniBand partition {partition}: adopt another member first"
+                "no port shows the key of its InfiniBand partition {partition}: adopt another member first. If it has \
+                 none, quarantine the host, so that the partition gets a new key"
             )));
         }
         let claims = Claims::from_iter(self.ops.fabric.claims_with(known));
@@ -103,8 +141,4 @@ impl Adoption<'_> {
         }
         Ok(keys)
     }
-}
-
-fn partition_of(interface: &forge::InstanceIbInterfaceConfig) -> Option<IbPartitionId> {
-    interface.ib_partition_id.as_ref()?.value.parse().ok()
 }

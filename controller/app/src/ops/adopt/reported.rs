@@ -129,9 +129,12 @@ impl Operations {
     /// Returns the last configuration of a fenced DPU, if the DPU says that it runs that.
     fn reported_config(&self, record: &HostRecord, dpu: &Dpu) -> Result<DpuConfig, String> {
         let name = &dpu.name;
-        let enforced = self.store.with_holdings(|table| table.of(&dpu.id)?.enforced.clone());
-        let has_reported = record.observations.contains_key(&dpu.id) && record.numbers_of(&dpu.id).held.is_some();
-        let Some(enforced) = enforced.filter(|_| has_reported) else {
+        let enforced = if is_heard_as_fenced(record, dpu) {
+            self.store.with_holdings(|table| table.of(&dpu.id)?.enforced.clone())
+        } else {
+            None
+        };
+        let Some(enforced) = enforced else {
             return Err(format!(
                 "{name} has not reported what it runs: wait a minute, and see `sitectl dpu show {name}`. NICo's agent \
                  never reports that"
@@ -180,13 +183,17 @@ impl ReportedInstance {
         // The addresses of an earlier instance are free only if none of its DPUs can still run it.
         let Some(former) = &record.instance else { return Ok(()) };
         for dpu in record.dpus.iter().filter(|dpu| former.all_interfaces().any(|it| it.dpu_position == dpu.position)) {
-            let is_fenced = record.numbers_of(&dpu.id).held.is_some();
-            if !is_fenced || record.observations.get(&dpu.id).is_none_or(|seen| seen.instance == Some(former.id)) {
+            if !is_heard_as_fenced(record, dpu) || Served::by(record, &dpu.id).instance == Some(former.id) {
                 return Err(format!("{} has not shown that instance {} has ended", dpu.name, former.id));
             }
         }
         Ok(())
     }
+}
+
+/// Returns true if a DPU is fenced, and the site has a report of it.
+fn is_heard_as_fenced(record: &HostRecord, dpu: &Dpu) -> bool {
+    record.numbers_of(&dpu.id).held.is_some() && record.observations.contains_key(&dpu.id)
 }
 
 const CHANGING: &str = "its network was being changed, so its DPUs do not run the interfaces that it asks for";

@@ -70,7 +70,7 @@ impl Operations {
             // because its record is from before that.
             let current = tx.host_record(&dpu.host).await?;
             if poll.running.never_assigned(&self.store, dpu, &current, found.since).is_some() {
-                fence(&mut tx, dpu, &found, &current, &self.queries).await?;
+                fence(&mut tx, dpu, &found, poll.running, &current, &self.queries).await?;
                 tx.commit().await?;
             }
             return Err(fenced(id, &dpu.name, &found));

@@ -166,7 +166,7 @@ impl Operations {
         let record = &tx.host_record(&dpu.host).await?;
         let Some(held) = &self.versions_ahead(record, dpu, seen) else { return Ok(()) };
         if !differs_only_by_rollouts(&self.store, &dpu.id) {
-            return fence(tx, dpu, held, record, &self.queries).await;
+            return fence(tx, dpu, held, RunningVersions::of_report(seen), record, &self.queries).await;
         }
         if self.store.paused_since().is_none() {
             tracing::info!(dpu = %dpu.name, "a DPU differs from the backup only by rollouts, and is configured again");

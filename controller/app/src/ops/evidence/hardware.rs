@@ -19,6 +19,7 @@ use super::{
 };
 use crate::{
     facts,
+    interlocks::is_instance_connected,
     ops::{
         caller::{Caller, Permission},
         context::Operations,
@@ -44,7 +45,7 @@ impl Operations {
             return tx.confirm().await;
         }
         // Whatever runs there is the tenant's.
-        if is_on_tenant_network(&record) {
+        if is_instance_connected(&record) {
             let name = &record.host.name;
             return Err(OpError::FailedPrecondition(format!(
                 "{name} is on a tenant's network: its inventory is not taken"
@@ -97,7 +98,8 @@ impl Operations {
     pub fn is_inventory_due(&self, id: &MachineId) -> bool {
         let Some(restored_at) = self.store.paused_since() else { return false };
         let Some(record) = self.cached_now().and_then(|site| site.host(id)) else { return false };
-        !is_on_tenant_network(&record) && HardwareSummary::FINDING.of(&record).is_some_and(|last| last.at < restored_at)
+        !is_instance_connected(&record)
+            && HardwareSummary::FINDING.of(&record).is_some_and(|last| last.at < restored_at)
     }
 
     /// A host's hardware as operators see it; `None` if it has reported none.
@@ -168,8 +170,4 @@ pub(super) fn check_known_disks(disks: &KnownDisks) -> Result<(), OpError> {
         return Err(invalid("disks", format_args!("more than {MAX_COMPONENTS} known disks would be missing")));
     }
     Ok(())
-}
-
-fn is_on_tenant_network(record: &HostRecord) -> bool {
-    record.instance.is_some() && !record.host.use_admin_network
 }

@@ -20,7 +20,7 @@ use crate::{
     bmc_identity,
     interlocks::{
         Circumstances, Custody, Doubt, Held, Hold, Intent, Interlock, OperatorPass, Possession, RETURN, Retirement,
-        Stage, check, has_instance_ended, has_reported_since, is_instance_gone, lost_hand_over, lost_instance,
+        Served, Stage, check, has_instance_ended, has_reported_since, is_instance_gone, lost_hand_over, lost_instance,
         unknown_tenant_risk,
     },
     ops::{
@@ -332,11 +332,11 @@ impl Operations {
     }
 }
 
-/// True if a DPU of the host reports an instance that the database does not have.
+/// True if the database has no instance on a host, while it has a fenced DPU and a DPU serves one, or did so before its quarantine.
 fn serves_lost_tenant(record: &HostRecord) -> bool {
     record.instance.is_none()
         && record.fenced_dpu().is_some()
-        && record.observations.values().any(|seen| seen.instance.is_some())
+        && record.dpus.iter().any(|dpu| Served::by(record, &dpu.id).instance.is_some())
 }
 
 /// Stores a pass for the action. A held installation gets none: it becomes a requested one, which ends like any other.

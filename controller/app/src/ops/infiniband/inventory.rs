@@ -73,3 +73,14 @@ pub(super) async fn replace_ports(
     }
     Ok(())
 }
+
+/// Changes the stored ports of a host in a way that neither adds nor removes one.
+pub(in crate::ops) async fn change_ports(
+    tx: &mut Tx,
+    host: &MachineId,
+    change: impl FnOnce(&mut HostPorts),
+) -> Result<(), OpError> {
+    let mut ports = HostPorts::FINDING.read_or_default(&tx.host_record(host).await?)?;
+    change(&mut ports);
+    Ok(tx.put_finding(host, &ports.finding(Timestamp::now())).await?)
+}

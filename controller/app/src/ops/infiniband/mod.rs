@@ -10,6 +10,6 @@ mod unnamed;
 mod word;
 
 pub(super) use interfaces::{has_ports_for, interface_status, link_trouble};
-pub(super) use inventory::{parse_ports, store_ports};
+pub(super) use inventory::{change_ports, parse_ports, store_ports};
 pub(super) use repair::accept_ports;
 pub(super) use word::Word;

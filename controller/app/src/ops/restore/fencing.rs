@@ -1,7 +1,7 @@
 //! Fences DPUs that run a version that this site never assigned. It is from another database, perhaps for a tenant that
 //! this one does not know, so the DPU gets no configuration until an operator accepts that with `sitectl dpu accept`.
 
-use fleet::{AppliedReport, ApplyMode, Dpu, HELD_SOURCE, HeldVersions, HostRecord, InstanceId, Observation};
+use fleet::{AppliedReport, ApplyMode, Dpu, Enforced, HELD_SOURCE, HeldVersions, HostRecord, InstanceId, Observation};
 use proto::{ConfigVersion, MachineId};
 use rules::Purpose;
 use store::{Store, StoreError, Tx};
@@ -60,15 +60,23 @@ pub(in crate::ops) async fn fence(
     tx: &mut Tx,
     dpu: &Dpu,
     held: &HeldVersions,
+    runs: RunningVersions,
     record: &HostRecord,
     queries: &RuleQueries,
 ) -> Result<(), StoreError> {
     tx.hold(&dpu.id, held).await?;
+    // Each report of the DPU comes here again.
+    let since = record.numbers_of(&dpu.id).held.map_or(held.since, |former| former.since);
+    let is_quarantined = tx.with_holdings(|table| table.of(&dpu.id)?.enforced.as_ref().map(Enforced::is_quarantined));
+    let mut message = format!("{}. {}", why(held), way_out(record, dpu, runs));
+    if is_quarantined == Some(true) {
+        message += ". It runs a quarantine, which blocks all traffic of its host";
+    }
     let alert = HealthAlert {
         id: queries.rules().of(record).purposes().name_to_raise(Purpose::FencedDpu).to_owned(),
         target: Some(describe_versions(held)),
-        in_alert_since: Some(held.since),
-        message: why(&dpu.name, held),
+        in_alert_since: Some(since),
+        message,
         tenant_message: None,
         classifications: queries.fencing_classifications(record),
     };
@@ -103,15 +111,32 @@ pub(in crate::ops) async fn unfence(
 
 /// The error that a fenced DPU gets.
 pub(in crate::ops) fn fenced(dpu: &MachineId, name: &str, held: &HeldVersions) -> OpError {
-    OpError::FailedPrecondition(format!("DPU {dpu}: {}", why(name, held)))
+    OpError::FailedPrecondition(format!("DPU {dpu}: {}. {}", why(held), until_accepted(name)))
 }
 
-fn why(name: &str, held: &HeldVersions) -> String {
-    format!(
-        "it runs {}, which this site never gave: the database may be another one or a former one. It keeps what it runs \
-         until `sitectl dpu accept {name}`",
-        describe_versions(held)
-    )
+fn why(held: &HeldVersions) -> String {
+    let versions = describe_versions(held);
+    format!("it runs {versions}, which this site never gave: the database may be another one or a former one")
+}
+
+fn until_accepted(name: &str) -> String {
+    format!("It gets no configuration but a quarantine until `sitectl dpu accept {name}`")
+}
+
+/// Says what an operator can do about a fenced DPU that `runs` these versions.
+fn way_out(record: &HostRecord, dpu: &Dpu, runs: RunningVersions) -> String {
+    let served = match Served::before_quarantine(record, &dpu.id) {
+        Some(before) => before.instance,
+        None => runs.instance.map(|(id, _)| id),
+    };
+    match served {
+        Some(id) if record.instance.as_ref().is_none_or(|own| own.id != id) => format!(
+            "It serves instance {id}, which the site lacks. `sitectl instance adopt {}` keeps that instance, and `sitectl dpu \
+             accept {}` disconnects and erases it",
+            record.host.name, dpu.name
+        ),
+        _ => until_accepted(&dpu.name),
+    }
 }
 
 fn describe_versions(held: &HeldVersions) -> String {

@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use fleet::{DatabaseTrust, Dpu, Outcome, OutcomeKind, Transition, infiniband::HostPorts};
 use proto::{MachineId, site};
-use store::Tx;
 use types::Timestamp;
 
 use super::{fencing::unfence, holdings::differs_only_by_rollouts, survey::start_of_cleaning};
@@ -17,6 +16,7 @@ use crate::{
         caller::{Caller, Permission},
         context::{Change, Operations},
         error::OpError,
+        infiniband::change_ports,
     },
     status::lasting_counters::lasting_counters,
 };
@@ -208,12 +208,6 @@ impl Operations {
         }
         Ok(())
     }
-}
-
-async fn change_ports(tx: &mut Tx, host: &MachineId, change: impl FnOnce(&mut HostPorts)) -> Result<(), OpError> {
-    let mut ports = HostPorts::FINDING.read_or_default(&tx.host_record(host).await?)?;
-    change(&mut ports);
-    Ok(tx.put_finding(host, &ports.finding(Timestamp::now())).await?)
 }
 
 /// Shortens a list that is too long for a response. Its last sentence then says how many are missing.
