@@ -32,13 +32,22 @@ impl Site {
         config.instance_id.as_ref().filter(|_| is_served).map(|id| id.value.clone())
     }
 
-    /// A fenced DPU gets an operator's quarantine with the network of the backup, and keeps it until it is accepted.
+    /// A fenced DPU gets an operator's quarantine with the network of the backup, and keeps it until it is accepted, or has
+    /// applied the configuration of its adoption.
     pub(crate) fn is_quarantined_after_restore(&self, at: usize) -> bool {
         let Some((_, config)) = self.primary_config(at) else { return false };
         let managed = config.managed_host_config.as_ref();
         let is_quarantined = managed.is_some_and(|managed| managed.quarantine_state.is_some());
-        let is_asked_for = self.world.tenants.quarantined.contains(&at) || !self.fenced_dpus(at).is_empty();
+        let is_asked_for = self.world.tenants.quarantined.contains(&at)
+            || !self.fenced_dpus(at).is_empty()
+            || self.is_adopted_in_quarantine(at);
         is_quarantined && is_asked_for && self.world.recovery.replacements > 0
+    }
+
+    /// Returns true while a host's DPU still runs the quarantine that it had when an operator asked for the adoption.
+    pub(crate) fn is_adopted_in_quarantine(&self, at: usize) -> bool {
+        let Some((_, config)) = self.primary_config(at) else { return false };
+        self.world.recovery.quarantines_at_adoption.contains(&(at, config.managed_host_config_version.clone()))
     }
 
     /// After each step, before machines follow their power.

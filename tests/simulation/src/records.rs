@@ -147,7 +147,8 @@ impl Site {
                 let has_booted = host.rented.as_ref().is_some_and(|(_, before)| boots > *before);
                 let id = instance.id.to_string();
                 let runs_it = |config: &crate::config::Config| config.instance_id.iter().any(|of| of.value == id);
-                let is_served = dpus().any(|dpu| dpu.given.first().is_some_and(runs_it));
+                let is_served =
+                    dpus().any(|dpu| dpu.given.first().is_some_and(runs_it)) || self.is_adopted_in_quarantine(at);
                 if !has_booted && host.has_run.as_ref() != Some(&id) {
                     self.violation_on(
                         at,

@@ -22,6 +22,8 @@ pub(crate) struct Recovery {
     pub(crate) deleted_hosts: BTreeSet<usize>,
     /// The hosts that an operator has quarantined in order to accept their DPUs.
     pub(crate) quarantined_hosts: BTreeSet<usize>,
+    /// The DPUs of these hosts ran a quarantine of this version when an operator asked to adopt their instances.
+    pub(crate) quarantines_at_adoption: BTreeSet<(usize, String)>,
     /// The hosts whose deletion an operator has forced, until they are gone.
     pub(crate) forced_deletions: BTreeSet<usize>,
     /// What resuming the site has left to decide, until the operator has read it.

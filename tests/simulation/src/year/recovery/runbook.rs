@@ -122,8 +122,15 @@ pub(super) async fn adopt_running_instances(site: &mut Site) -> Result<usize> {
     let Some(careless) = site.careless.as_ref().filter(|_| site.world.recovery.adopts) else { return Ok(0) };
     let lost = careless.running().filter(|(_, rental)| rental.is_forgotten).map(|(_, rental)| rental.host);
     let running = BTreeSet::from_iter(lost.filter(|at| site.running_system(*at).is_some()));
-    let known = running.into_iter().filter(|at| !site.fenced_dpus(*at).is_empty());
-    let hosts = Vec::from_iter(known.map(|at| site.hosts[at].name.clone()));
+    let known = Vec::from_iter(running.into_iter().filter(|at| !site.fenced_dpus(*at).is_empty()));
+    let hosts = Vec::from_iter(known.iter().map(|at| site.hosts[*at].name.clone()));
+    for at in known {
+        if site.is_quarantined_after_restore(at)
+            && let Some((_, config)) = site.primary_config(at)
+        {
+            site.world.recovery.quarantines_at_adoption.insert((at, config.managed_host_config_version.clone()));
+        }
+    }
     if hosts.is_empty() {
         return Ok(0);
     }
