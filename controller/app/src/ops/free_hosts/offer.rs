@@ -86,16 +86,21 @@ impl Operations {
         if !site.reservations.all().iter().any(|one| types.contains(&one.instance_type)) {
             return None;
         }
+        let present = self.offer(site, "", outlook).await;
+        let unmet = present.ledger.covers().filter(|(_, cover)| cover.missing > 0);
+        let awaited = Vec::from_iter(unmet.map(|(one, _)| one.name.clone()));
         let outlook = outlook.soon();
         let offer = self.offer(site, "", &outlook).await;
         let covers = offer.ledger.covers().filter(|(one, _)| types.contains(&one.instance_type));
         let (own, others): (Vec<_>, Vec<_>) = covers.partition(|(one, _)| one.tenant == tenant);
         if let Some((Reservation { name, hosts, .. }, cover)) = own.iter().find(|(_, cover)| cover.missing > 0) {
             Some(format!("the site lacks {} of the {hosts} hosts of the reservation `{name}`", cover.missing))
+        } else if let Some((Reservation { name, .. }, _)) = own.iter().find(|(one, _)| awaited.contains(&one.name)) {
+            Some(format!("hosts of the reservation `{name}` are on their way, so ask again later"))
         } else if others.iter().any(|(_, cover)| cover.missing > 0) {
             Some("other tenants' reservations lack hosts, and get those that become free first".to_owned())
         } else if others.iter().any(|(_, cover)| cover.held > 0) {
-            Some("some free hosts are reserved for other tenants".to_owned())
+            Some("other tenants have reserved hosts that are free, or will be".to_owned())
         } else {
             None
         }
