@@ -26,7 +26,9 @@ mod wish;
 
 pub use order::{GRACE_PERIOD, IN_BULK, KEEP_STOPPED, is_flashing, passes_restore};
 pub(crate) use order::{Order, grace_period, is_without_bmc};
-pub(crate) use reading::{SWITCH_LIMIT, Watch, current_state, last_command, old_reading, power_word, powered_on_at};
+pub(crate) use reading::{
+    SWITCH_LIMIT, Watch, current_state, last_command, old_reading, power_word, powered_on_at, started_at,
+};
 pub use reading::{is_off, is_watched};
 pub(crate) use step::{
     PowerStep, RulesView, SHUT_DOWN, action_passes_restore, awaits_power, has_begun_power_off, has_come_on,

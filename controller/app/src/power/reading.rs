@@ -112,6 +112,12 @@ pub(crate) fn old_reading(record: &HostRecord) -> Option<(PowerState, Timestamp)
     Some((if watch.value.was_off { PowerState::Off } else { PowerState::On }, watch.at))
 }
 
+/// Returns when the host has last got power, or was told to restart in any way.
+pub(crate) fn started_at(record: &HostRecord) -> Option<Timestamp> {
+    let commanded_at = last_command(record).filter(|(command, _)| *command != PowerRequest::Off).map(|(_, at)| at);
+    commanded_at.max(powered_on_at(record))
+}
+
 /// Returns when the host has last got power, from the controller or by hand.
 pub(crate) fn powered_on_at(record: &HostRecord) -> Option<Timestamp> {
     let by_command = match last_command(record) {

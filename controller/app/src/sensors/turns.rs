@@ -17,6 +17,11 @@ const QUICK_PER_FULL: u32 = 10;
 /// failure, and once in so many otherwise.
 const SEARCH_PASSES: u32 = 10;
 
+/// A BMC can show the adapters of a host's former boot until the host's firmware has tested itself, which takes up to so long.
+const SELF_TEST_TIME: Duration = Duration::from_secs(900);
+/// The first pass for the adapters of a host that starts comes after this time.
+const FIRST_PAUSE_AFTER_START: Duration = Duration::from_secs(20);
+
 /// What a full pass leaves to do.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Outlook {
@@ -176,6 +181,14 @@ impl Turns {
         }
     }
 
+    /// Has the adapters of a host that has started `since` so long read again, until its self-test is surely over. Each pause
+    /// is about twice the time since the start, so that this takes few passes.
+    pub(super) fn follow_start(&mut self, since: Duration, now: Instant) {
+        if since < SELF_TEST_TIME {
+            self.repeat_full_within((since * 2).max(FIRST_PAUSE_AFTER_START), now);
+        }
+    }
+
     /// Has the next full pass begin after this time at the latest.
     pub(super) fn repeat_full_within(&mut self, pause: Duration, now: Instant) {
         self.full_at = self.full_at.map(|at| at.min(now + pause));
@@ -195,5 +208,28 @@ impl Turns {
 
     fn knows_detectors(&self) -> bool {
         self.layout.as_ref().is_some_and(Layout::has_leak_detectors)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_adapters_are_read_a_few_times_after_a_start_and_once_after_the_self_test() {
+        let start = Instant::now();
+        let hour = Duration::from_secs(3_600);
+        let mut turns = Turns::new("host-1", &SensorSettings::default(), start);
+        turns.full_at = Some(start + hour);
+        let mut passes = Vec::new();
+        for since in (0..3_600).step_by(10).map(Duration::from_secs) {
+            turns.follow_start(since, start + since);
+            if turns.due(Pass::Full, start + since).is_some() {
+                passes.push(since);
+                turns.full_at = Some(start + since + hour);
+            }
+        }
+        assert!(passes.len() <= 5 && passes[0] == FIRST_PAUSE_AFTER_START, "{passes:?}");
+        assert!(passes.last().is_some_and(|last| *last >= SELF_TEST_TIME), "{passes:?}");
     }
 }

@@ -153,7 +153,11 @@ impl SensorWatch {
             let mut turns = former.remove(id).unwrap_or_else(|| Turns::new(&record.host.name, &self.settings, now));
             turns.follow_retry(record.finding(id, FindingId::BMC_RETRY).map(|retry| retry.at), now);
             turns.follow_boot(BootReading::unread_boot(record), now);
-            turns.follow_serials(HostPorts::of(record).has_serials(), now);
+            let has_serials = HostPorts::of(record).has_serials();
+            turns.follow_serials(has_serials, now);
+            if has_serials && let Some(started_at) = crate::power::started_at(record) {
+                turns.follow_start(Timestamp::now().since(started_at), now);
+            }
             self.turns.insert(id.clone(), turns);
             for class in FaultClass::ALL.into_iter().filter(|class| faults.has_counting(*class)) {
                 *hosts.entry(class.name()).or_default() += 1;
@@ -317,7 +321,7 @@ impl SensorWatch {
             self.writer.parts(&record, &reading).await?;
             self.writer.gpu_serials(&record, &reading).await?;
             // A pass that began before the last boot can have read adapters that were replaced since.
-            if boot == BootReading::last_boot(&record).unwrap_or_default() {
+            if boot >= BootReading::last_boot(&record).unwrap_or_default() {
                 self.writer.adapter_serials(&record, &reading).await?;
             }
         }

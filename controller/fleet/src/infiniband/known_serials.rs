@@ -41,6 +41,17 @@ impl AdapterSerials {
         self.refute_elsewhere();
     }
 
+    /// Takes the added adapters out of the `lost` ones, and forgets them. One that comes again then counts as new again.
+    pub(super) fn forget_added(&mut self, lost: &mut Vec<String>) {
+        lost.retain(|serial| {
+            let was_added = remove_one(&mut self.added, serial);
+            if was_added {
+                remove_one(&mut self.known, serial);
+            }
+            !was_added
+        });
+    }
+
     /// Takes a witness's word against the other hosts' BMCs. Otherwise the doubt that it ends would come back at once.
     pub(super) fn refute_elsewhere(&mut self) {
         self.is_elsewhere_refuted = !self.elsewhere.is_empty();
@@ -63,4 +74,9 @@ impl AdapterSerials {
         }
         self.confirm();
     }
+}
+
+/// Removes the first entry that equals `serial`. Returns false if there is none.
+pub(super) fn remove_one(entries: &mut Vec<String>, serial: &str) -> bool {
+    entries.iter().position(|entry| entry == serial).map(|index| entries.remove(index)).is_some()
 }

@@ -26,9 +26,11 @@ impl MovedAdapters {
         if moved.is_empty() {
             return Self::default();
         }
-        let mut former_hosts = HashMap::<&str, Vec<&str>>::new();
+        let mut former_hosts = HashMap::<String, Vec<&str>>::new();
         for (name, host) in hosts {
-            for serial in host.serials.known.iter().filter(|serial| moved.get(*serial).is_some_and(|to| to != name)) {
+            for serial in
+                host.listed_serials().into_iter().filter(|serial| moved.get(serial).is_some_and(|to| to != name))
+            {
                 former_hosts.entry(serial).or_default().push(name);
             }
         }
@@ -48,11 +50,11 @@ impl MovedAdapters {
         cabling: &Cabling,
         now: Timestamp,
     ) {
+        let mut elsewhere = if self.0.is_empty() { Vec::new() } else { host.listed_serials() };
         let serials = &mut host.serials;
         // A loss that the host's own BMC shows is judged by that reading.
-        let is_elsewhere =
-            |serial: &&String| self.0.get(*serial).is_some_and(|to| to != name) && !serials.replaced.contains(serial);
-        let elsewhere = Vec::from_iter(serials.known.iter().filter(is_elsewhere).cloned());
+        elsewhere
+            .retain(|serial| self.0.get(serial).is_some_and(|to| to != name) && !serials.replaced.contains(serial));
         if serials.elsewhere != elsewhere {
             serials.is_elsewhere_refuted &=
                 !elsewhere.is_empty() && elsewhere.iter().all(|one| serials.elsewhere.contains(one));

@@ -191,8 +191,16 @@ impl Place {
         self.stranger.is_some()
     }
 
+    /// Returns the serial number whose loss has raised the doubt, if a BMC has raised it.
+    pub(super) fn doubted_serial(&self) -> Option<&String> {
+        match &self.doubt {
+            Some(Doubt::Serial { replaced: serial } | Doubt::Moved { serial, .. }) => Some(serial),
+            _ => None,
+        }
+    }
+
     pub(super) fn is_doubted_only_by_serial(&self) -> bool {
-        matches!(self.doubt, Some(Doubt::Serial { .. })) && self.stranger.is_none()
+        self.doubted_serial().is_some() && self.stranger.is_none()
     }
 
     /// Returns true if an operator's word has moved the port off a cable that no host is known to have yet. The mix-up is
@@ -222,7 +230,7 @@ impl Place {
                 format!("may be in another machine, as the BMC no longer shows the adapter {replaced}")
             }
             Doubt::Moved { serial, seen_in } => {
-                format!("may be in {seen_in}, whose BMC shows this host's adapter {serial}")
+                format!("may be in {seen_in}, whose BMC has shown this host's adapter {serial}")
             }
             Doubt::Restored { lacked } => {
                 format!("may be in another machine, as it had lost the key {lacked} before the site was restored")

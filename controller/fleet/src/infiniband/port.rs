@@ -149,7 +149,7 @@ impl Port {
 
     /// Words a doubt that the BMC has raised. It is the same for all ports, since the BMC names none.
     pub(super) fn describe_for_all(&self) -> String {
-        format!("each port {}", self.place.conflicts().join(", and "))
+        format!("each port in doubt {}", self.place.conflicts().join(", and "))
     }
 
     /// Returns the PCI address of the port's adapter, without its function.

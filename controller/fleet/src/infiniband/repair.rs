@@ -211,8 +211,9 @@ impl HostPorts {
         for former in self.ports.extract_if(.., |port| port.guid == guid) {
             new.surplus.extend(former.keys());
         }
+        let adapter = new.adapter().to_owned();
         self.ports.push(new);
-        self.serials.accept_other_adapters();
+        self.explain_replacement(&adapter);
         self.drop_gone();
         self.sort();
         Some(format!("{guid} is the port in {slot}{replaced}"))

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{place::Doubt, port::Port, ports::HostPorts};
+use super::{known_serials::remove_one, place::Doubt, port::Port, ports::HostPorts};
 
 /// No more adapters of one host are compared.
 const MAX_ADAPTERS: usize = 64;
@@ -22,11 +22,14 @@ impl HostPorts {
     pub fn take_serials(&mut self, reading: &[Option<String>]) {
         let mut shown = Vec::from_iter(reading.iter().flatten().take(MAX_ADAPTERS).cloned());
         shown.sort();
-        let known = &self.serials.known;
-        let mut lost = without(known, &shown);
+        let mut lost = without(&self.serials.known, &shown);
+        let replacements = without(&shown, &self.serials.known);
+        if replacements.is_empty() {
+            self.serials.forget_added(&mut lost);
+        }
         if !lost.is_empty() {
             // A BMC can leave an adapter out while its host starts, so a loss counts only with a replacement.
-            lost.truncate(without(&shown, known).len());
+            lost.truncate(replacements.len());
             if !lost.is_empty() {
                 self.serials.replaced = lost;
                 self.serials.shown = shown;
@@ -35,16 +38,45 @@ impl HostPorts {
         }
         self.serials.replaced.clear();
         self.serials.shown.clear();
-        if self.has_serials() && known.len() == reading.len() {
-            self.ports.iter_mut().for_each(|port| port.place.witness());
-            self.serials.refute_elsewhere();
+        self.serials.refute_elsewhere();
+        let is_witness = self.has_serials() && self.serials.known.len() == reading.len();
+        for place in self.ports.iter_mut().map(|port| &mut port.place) {
+            let ends_doubt = match place.doubted_serial() {
+                // An operator's word on another port may have made this reading the norm, so the adapter itself has to be back.
+                // Then even an incomplete reading is enough, unless the fabric has shown a change too.
+                Some(serial) => shown.contains(serial) && (is_witness || !place.has_stranger()),
+                None => is_witness,
+            };
+            if ends_doubt {
+                place.witness();
+            }
         }
         if !self.ports.iter().any(|port| port.place.is_in_doubt()) {
-            if !self.serials.is_empty() {
-                self.serials.added.extend(without(&shown, &self.serials.known));
+            if self.has_serials() {
+                self.serials.added.extend(replacements);
             }
             self.serials.known = shown;
         }
+    }
+
+    /// Takes an operator's word that this adapter is new. If the BMC has lost only one of a complete list, the others are the
+    /// known ones, so its doubt about them ends.
+    pub(super) fn explain_replacement(&mut self, adapter: &str) {
+        if let [lost] = &self.serials.replaced[..]
+            && self.has_serials()
+        {
+            for place in self.ports.iter_mut().filter(|port| port.adapter() != adapter).map(|port| &mut port.place) {
+                if place.doubted_serial() == Some(lost) && !place.has_stranger() {
+                    place.witness();
+                }
+            }
+        }
+        self.serials.accept_other_adapters();
+    }
+
+    /// Returns the known serial numbers of the adapters whose ports are listed.
+    pub(super) fn listed_serials(&self) -> Vec<String> {
+        without(&self.serials.known, &self.serials.added)
     }
 
     /// Returns the serial numbers that the BMC shows, and that the host has not had from the start.
@@ -80,9 +112,7 @@ impl HostPorts {
 fn without(entries: &[String], others: &[String]) -> Vec<String> {
     let mut left = entries.to_vec();
     for other in others {
-        if let Some(index) = left.iter().position(|entry| entry == other) {
-            left.remove(index);
-        }
+        remove_one(&mut left, other);
     }
     left
 }

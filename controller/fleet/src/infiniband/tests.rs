@@ -219,7 +219,7 @@ fn one_bmc_is_enough_to_take_both_keys_from_adapters_that_have_moved_with_their_
     assert!(!swapped.has_key_in_wrong_host());
     assert_eq!(
         swapped.hosts[1].ports[0].place.conflicts(),
-        ["may be in host-1, whose BMC shows this host's adapter MT11"]
+        ["may be in host-1, whose BMC has shown this host's adapter MT11"]
     );
     assert!(Rack { reads_labels: true, ..swapped.clone() }.settles());
 
@@ -253,6 +253,31 @@ fn another_hosts_bmc_raises_a_doubt_only_where_the_fabric_does_not_explain_the_m
     assert_eq!(doubts_by_other_bmc(&["A", "B", "C"], &[3, 4], true), [true, true], "it is in a slot that was empty");
     assert_eq!(doubts_by_other_bmc(&["C", "B"], &[4], true), [false, false], "its GUID has left the fabric");
     assert_eq!(doubts_by_other_bmc(&["none", "B"], &[3, 4], true), [false, false], "several hosts show this text");
+}
+
+#[test]
+fn an_adapter_that_moves_into_the_same_empty_slot_again_raises_the_doubt_again() {
+    let mut rack = Rack { has_serials: false, ..Rack::new(true) };
+    let show = |host: &mut HostPorts, serials: &[&str]| {
+        // The last adapter shows no serial number, so no reading is a full witness.
+        host.take_serials(&Vec::from_iter(serials.iter().map(|serial| Some((*serial).to_owned())).chain([None])));
+    };
+    for has_moved in [true, false, true, false] {
+        show(&mut rack.hosts[0], if has_moved { &["MT10", "MT11"] } else { &["MT10"] });
+        show(&mut rack.hosts[1], if has_moved { &[] } else { &["MT11"] });
+        rack.survey();
+        assert_eq!([rack.has_alert(0), rack.has_alert(1)], [false, has_moved]);
+    }
+}
+
+#[test]
+fn a_text_that_two_hosts_show_for_a_further_adapter_cuts_neither_off() {
+    let mut rack = Rack { has_serials: false, ..Rack::new(true) };
+    for (host, own) in rack.hosts.iter_mut().zip(["MT10", "MT11"]) {
+        host.take_serials(&[own, "PN123"].map(|serial| Some(serial.to_owned())));
+    }
+    rack.survey();
+    assert!(!rack.has_alert(0) && !rack.has_alert(1));
 }
 
 #[test]
@@ -294,6 +319,24 @@ fn a_replacement_whose_old_guid_has_left_cuts_no_other_port_off() {
         }
         host.doubt_replaced_adapters(|port| port.guid == kept || is_old_guid_on_fabric);
         assert_eq!(host.ports[1].place.is_in_doubt(), is_in_doubt);
+    }
+}
+
+#[test]
+fn naming_one_port_ends_the_doubt_of_another_only_if_it_explains_the_new_serial() {
+    let [first, second, new] = [0xa, 0xb, 0xc].map(|number| Guid::new(number).unwrap());
+    for (named, is_second_in_doubt) in [(first, true), (new, false)] {
+        let mut host = HostPorts::default();
+        host.take_inventory(vec![port(first), Port { slot: "0000:4c:00.0/1".into(), ..port(second) }]);
+        let show = |host: &mut HostPorts, serials: [&str; 2]| {
+            host.take_serials(&serials.map(|serial| Some(serial.to_owned())));
+            host.doubt_replaced_adapters(|_| true);
+        };
+        show(&mut host, ["MT1", "MT2"]);
+        show(&mut host, ["MT1", "MT9"]);
+        host.put_in_slot(SLOT, named, "host-1", None, Timestamp::default()).unwrap();
+        show(&mut host, ["MT1", "MT9"]);
+        assert_eq!([host.has_in_place(named), host.has_in_place(second)], [true, !is_second_in_doubt]);
     }
 }
 

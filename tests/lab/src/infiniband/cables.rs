@@ -153,7 +153,7 @@ impl Lab {
         self.site.until_said(&show, "InfiniBand is down on 1 of 8 ports")?;
         self.unplug(spare)?;
         self.plug(spare, old.switch_port)?;
-        self.site.until_said("ib status", &format!("has the GUID {spare:#018x}"))?;
+        self.site.until_said("ib status", &format!("has had the GUID {spare:#018x}"))?;
         ensure!(!self.has_reds_key(spare)?, "an unknown adapter has a tenant's key");
         self.site.dev.must(&format!("host accept-parts {RED}"))?;
         self.site.until_said(&show, "8 ports  confirmed by the fabric")?;

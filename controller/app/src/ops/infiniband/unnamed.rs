@@ -119,7 +119,7 @@ fn ask_whether_moved(host: &Host, mix_up: &str) -> OpError {
     OpError::FailedPrecondition(format!(
         "{mix_up}. Look which adapter is in each of these slots of {}, because the wrong answer can join two tenants. Give \
          `--moved cables` if each has the one that the site lists, even if no cable has moved, and otherwise \
-         `--port SLOT=GUID` for each",
+         `--port SLOT=GUID` for each slot that has an adapter. Name none for an empty slot, whose port must stay without a key",
         host.name
     ))
 }
