@@ -161,11 +161,16 @@ impl Lab {
         self.until_settled()
     }
 
-    /// The stand-in names only the cables that are plugged later. The others stay known.
+    /// The stand-in names the cables of red's host, which would otherwise seem to be off, and those that are plugged later.
+    /// The others stay known.
     fn change_to_ufm(&mut self) -> Result<()> {
         self.site.agent.kill();
         let guids = Vec::from_iter(self.site.guids.values().flatten().copied().chain(SPARES));
         let (ufm, url, certificate) = Ufm::start(self.site.subnet.files.clone(), &guids)?;
+        for index in 0..self.site.guids[RED].len() {
+            let port = port_of(&self.site, RED, index)?;
+            ufm.lock().peers.insert(port.guid, format!("{}_{}", port.switch, port.switch_port));
+        }
         self.ufm = Some(ufm);
         fs::write(self.site.file("ufm.pem"), certificate)?;
         fs::write(self.site.file("ufm-token"), TOKEN)?;
