@@ -153,9 +153,11 @@ impl SensorWatch {
             let mut turns = former.remove(id).unwrap_or_else(|| Turns::new(&record.host.name, &self.settings, now));
             turns.follow_retry(record.finding(id, FindingId::BMC_RETRY).map(|retry| retry.at), now);
             turns.follow_boot(BootReading::unread_boot(record), now);
-            let has_serials = HostPorts::of(record).has_serials();
-            turns.follow_serials(has_serials, now);
-            if has_serials && let Some(started_at) = crate::power::started_at(record) {
+            let ports = HostPorts::of(record);
+            turns.follow_serials(ports.has_serials(), now);
+            if ports.has_any_serial()
+                && let Some(started_at) = crate::power::started_at(record)
+            {
                 turns.follow_start(Timestamp::now().since(started_at), now);
             }
             self.turns.insert(id.clone(), turns);

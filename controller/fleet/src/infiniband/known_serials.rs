@@ -52,6 +52,14 @@ impl AdapterSerials {
         });
     }
 
+    /// Takes in a reading that has all known serial numbers. The BMC of the host in which a replaced one has been may not have
+    /// been read again yet, so this reading refutes that BMC in advance.
+    pub(super) fn note_all_present(&mut self) {
+        self.elsewhere.append(&mut self.replaced);
+        self.shown.clear();
+        self.refute_elsewhere();
+    }
+
     /// Takes a witness's word against the other hosts' BMCs. Otherwise the doubt that it ends would come back at once.
     pub(super) fn refute_elsewhere(&mut self) {
         self.is_elsewhere_refuted = !self.elsewhere.is_empty();

@@ -227,7 +227,7 @@ impl Place {
             }
             Doubt::Displaced { host, .. } => format!("may be in {host}, whose adapter has taken its place"),
             Doubt::Serial { replaced } => {
-                format!("may be in another machine, as the BMC no longer shows the adapter {replaced}")
+                format!("may be in another machine, as the BMC no longer shows all of the host's adapters, such as {replaced}")
             }
             Doubt::Moved { serial, seen_in } => {
                 format!("may be in {seen_in}, whose BMC has shown this host's adapter {serial}")

@@ -17,6 +17,12 @@ impl HostPorts {
         !self.serials.is_empty() && self.serials.known.len() >= self.adapters_where(|_| true).len()
     }
 
+    /// Returns true if the BMC has shown a serial number, so that its next reading can raise a doubt.
+    #[must_use]
+    pub fn has_any_serial(&self) -> bool {
+        !self.serials.is_empty()
+    }
+
     /// Takes in a reading of the BMC, which has an entry for each adapter. If it shows all known serial numbers, and one
     /// for each adapter, it is a witness for the ports in doubt.
     pub fn take_serials(&mut self, reading: &[Option<String>]) {
@@ -36,9 +42,7 @@ impl HostPorts {
             }
             return;
         }
-        self.serials.replaced.clear();
-        self.serials.shown.clear();
-        self.serials.refute_elsewhere();
+        self.serials.note_all_present();
         let is_witness = self.has_serials() && self.serials.known.len() == reading.len();
         for place in self.ports.iter_mut().map(|port| &mut port.place) {
             let ends_doubt = match place.doubted_serial() {
@@ -52,7 +56,7 @@ impl HostPorts {
             }
         }
         if !self.ports.iter().any(|port| port.place.is_in_doubt()) {
-            if self.has_serials() {
+            if self.has_any_serial() {
                 self.serials.added.extend(replacements);
             }
             self.serials.known = shown;
@@ -74,8 +78,12 @@ impl HostPorts {
         self.serials.accept_other_adapters();
     }
 
-    /// Returns the known serial numbers of the adapters whose ports are listed.
+    /// Returns the known serial numbers of the adapters whose ports are listed. An added one can be among them, unless there
+    /// are more serial numbers than listed adapters.
     pub(super) fn listed_serials(&self) -> Vec<String> {
+        if self.serials.known.len() <= self.adapters_where(|_| true).len() {
+            return self.serials.known.clone();
+        }
         without(&self.serials.known, &self.serials.added)
     }
 

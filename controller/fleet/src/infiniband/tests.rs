@@ -271,6 +271,27 @@ fn an_adapter_that_moves_into_the_same_empty_slot_again_raises_the_doubt_again()
 }
 
 #[test]
+fn the_doubt_of_swapped_adapters_ends_for_each_host_as_soon_as_its_own_bmc_shows_them_back() {
+    let swap = [Step::SwapAdapters, Step::SwapCables, Step::Survey];
+    let swapped = Rack::new(true).after(&swap);
+    let back = Rack { is_second_bmc_dead: true, ..swapped }.after(&swap);
+    assert_eq!([back.has_alert(0), back.has_alert(1)], [false, true]);
+}
+
+#[test]
+fn a_host_with_an_unnamed_adapter_shows_that_another_hosts_has_come() {
+    let mut rack = Rack { has_serials: false, ..Rack::new(true) };
+    let unnamed = Port { slot: "0000:4c:00.0/1".into(), ..port(Guid::new(0xc).unwrap()) };
+    rack.hosts[0].take_inventory(vec![port(rack.adapters[0]), unnamed]);
+    for second in [None, Some("MT11".to_owned())] {
+        assert!(!rack.has_alert(1));
+        rack.hosts[0].take_serials(&[Some("MT10".to_owned()), second]);
+        rack.survey();
+    }
+    assert!(!rack.has_key_of(1, rack.adapters[1]));
+}
+
+#[test]
 fn a_text_that_two_hosts_show_for_a_further_adapter_cuts_neither_off() {
     let mut rack = Rack { has_serials: false, ..Rack::new(true) };
     for (host, own) in rack.hosts.iter_mut().zip(["MT10", "MT11"]) {
