@@ -106,6 +106,8 @@ async fn apply_updates(site: &mut Site, at: usize) -> Result<()> {
         rental.has_booted = false;
         rental.is_handed_over = false;
     }
+    // Like any restart, this one replaces a stop that is still under way.
+    site.world.tenants.change(&id, |server| server.is_stopped = false);
     Ok(())
 }
 
