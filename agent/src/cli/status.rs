@@ -57,7 +57,9 @@ fn print(known: &AgentStatus, out: &mut impl Write) -> io::Result<()> {
         writeln!(out, "agent       does not run: this is what it wrote last")?;
     }
     let runs = &status.runs;
-    let since = runs.since.as_deref().map(|since| format!(" since {}", to_the_second(since)));
+    // While it is not known what runs, the time and the versions are those of the last configuration that was known to.
+    let link = if runs.kind == "unknown" { "; the last known configuration is from" } else { " since" };
+    let since = runs.since.as_deref().map(|since| format!("{link} {}", to_the_second(since)));
     writeln!(out, "runs        {}", one_line(&format!("{}{}", runs.kind, since.unwrap_or_default())))?;
     for (of, version) in [("host", &runs.managed_host_version), ("instance", &runs.instance_network_version)] {
         if let Some(version) = version {

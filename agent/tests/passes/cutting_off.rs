@@ -147,6 +147,11 @@ async fn representors_keep_the_host_cut_off_for_a_trial_if_no_isolation_does() {
         let error = dpu.status().error.unwrap_or_default();
         assert!(error.contains("rolled back") && error.contains("representors are down"), "{has_lost_state}: {error}");
         assert!(!is_up(&dpu, "pf0hpf") && !dpu.runs(2), "{has_lost_state}");
+
+        // The DPU restarts, which sets its representors up.
+        dpu.write("links/pf0hpf", "UP");
+        dpu.agent().pass().await;
+        assert!(!is_up(&dpu, "pf0hpf") && reported(&controller) != "V2-T2", "{has_lost_state}");
     }
 }
 
