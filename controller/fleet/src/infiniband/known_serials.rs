@@ -1,30 +1,27 @@
-//! Stores which serial numbers a host's adapters are expected to have, and says what a repair does to that.
+//! Stores which serial numbers a host's adapters are expected to have, and how its BMC's last reading differs from that.
 
 use std::{mem, ops::Not};
 
 use serde::{Deserialize, Serialize};
 
-/// The serial numbers of a host's adapters, as its BMC shows them. The default lets the next reading set them.
+/// The serial numbers of a host's adapters. The default lets the next reading set them.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub(super) struct AdapterSerials {
-    /// The BMC has shown these while no port was in doubt, or when an operator ended the doubt.
+    /// The host is expected to have these.
     pub(super) known: Vec<String>,
-    /// Its last reading has others in place of these.
+    /// The last reading lacks these of them.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub(super) replaced: Vec<String>,
-    /// This is that reading, as long as something is `replaced`.
+    pub(super) lost: Vec<String>,
+    /// The last reading has these beside them.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub(super) shown: Vec<String>,
-    /// These of the known ones have come without replacing any, as into an empty slot.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub(super) added: Vec<String>,
-    /// These of the known ones are new in another host, by that host's BMC.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub(super) elsewhere: Vec<String>,
-    /// A witness has since shown that this host still has them.
+    pub(super) new: Vec<String>,
+    /// Another host's BMC has contradicted that reading since it was taken.
     #[serde(skip_serializing_if = "Not::not")]
-    pub(super) is_elsewhere_refuted: bool,
+    pub(super) is_outdated: bool,
+    /// An operator or an inventory has said that the host has these, whatever another host's BMC shows.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) vouched: Vec<String>,
 }
 
 impl AdapterSerials {
@@ -32,59 +29,66 @@ impl AdapterSerials {
         self.known.is_empty()
     }
 
+    /// Stores how a reading differs from the known serial numbers.
+    pub(super) fn take_reading(&mut self, shown: &[String]) {
+        self.lost = without(&self.known, shown);
+        self.new = without(shown, &self.known);
+        self.is_outdated = false;
+        self.vouched.retain(|serial| shown.contains(serial));
+    }
+
+    /// Returns true if the last reading has all known serial numbers, and no other.
+    pub(super) fn is_unchanged(&self) -> bool {
+        self.lost.is_empty() && self.new.is_empty()
+    }
+
+    /// Returns the lost serial numbers that have a replacement. Only those count, because a BMC can leave an adapter out while
+    /// its host starts.
+    pub(super) fn replaced(&self) -> &[String] {
+        &self.lost[..self.lost.len().min(self.new.len())]
+    }
+
+    /// Makes the last reading the norm.
+    pub(super) fn accept_reading(&mut self) {
+        self.known = without(&self.known, &mem::take(&mut self.lost));
+        self.known.append(&mut self.new);
+        self.known.sort();
+    }
+
     /// Keeps the known serial numbers only if neither the inventory nor the BMC shows a change. The BMC's last reading can be
     /// from before the host's boot, so otherwise its next one counts.
     pub(super) fn follow_inventory(&mut self, has_same_guids: bool) {
-        if !has_same_guids || !self.replaced.is_empty() {
+        if has_same_guids && self.new.is_empty() {
+            self.vouched.clone_from(&self.known);
+        } else {
             *self = Self::default();
         }
-        self.refute_elsewhere();
-    }
-
-    /// Takes the added adapters out of the `lost` ones, and forgets them. One that comes again then counts as new again.
-    pub(super) fn forget_added(&mut self, lost: &mut Vec<String>) {
-        lost.retain(|serial| {
-            let was_added = remove_one(&mut self.added, serial);
-            if was_added {
-                remove_one(&mut self.known, serial);
-            }
-            !was_added
-        });
-    }
-
-    /// Takes in a reading that has all known serial numbers. The BMC of the host in which a replaced one has been may not have
-    /// been read again yet, so this reading refutes that BMC in advance.
-    pub(super) fn note_all_present(&mut self) {
-        self.elsewhere.append(&mut self.replaced);
-        self.shown.clear();
-        self.refute_elsewhere();
-    }
-
-    /// Takes a witness's word against the other hosts' BMCs. Otherwise the doubt that it ends would come back at once.
-    pub(super) fn refute_elsewhere(&mut self) {
-        self.is_elsewhere_refuted = !self.elsewhere.is_empty();
     }
 
     /// Takes an operator's word that the host has its listed adapters. What the BMC has shown last becomes the norm, so that
     /// the next change is noticed too.
     pub(super) fn confirm(&mut self) {
-        if !self.replaced.is_empty() {
-            *self = Self { known: mem::take(&mut self.shown), ..Self::default() };
-        }
-        self.refute_elsewhere();
+        self.accept_reading();
+        self.vouched.clone_from(&self.known);
     }
 
     /// Takes an operator's word that the host has other adapters now. If the BMC has not shown that, its next reading counts.
     pub(super) fn accept_other_adapters(&mut self) {
-        if self.replaced.is_empty() {
-            self.known.clear();
-            self.added.clear();
+        if self.new.is_empty() {
+            *self = Self::default();
+        } else {
+            self.confirm();
         }
-        self.confirm();
     }
 }
 
-/// Removes the first entry that equals `serial`. Returns false if there is none.
-pub(super) fn remove_one(entries: &mut Vec<String>, serial: &str) -> bool {
-    entries.iter().position(|entry| entry == serial).map(|index| entries.remove(index)).is_some()
+/// Returns the entries that are left when each of `others` has cancelled one that is equal.
+fn without(entries: &[String], others: &[String]) -> Vec<String> {
+    let mut left = entries.to_vec();
+    for other in others {
+        if let Some(index) = left.iter().position(|entry| entry == other) {
+            left.remove(index);
+        }
+    }
+    left
 }

@@ -21,7 +21,7 @@
 //! 2. The driver `infiniband` assigns each port a partition or none: [`Port::want`].
 //! 3. A reading confirms the assignment, or shows surplus keys: [`Port::take`].
 //! 4. A port on another host's cable is in doubt, and loses its assignment: [`Cabling::locate`]. An inventory,
-//!    [`HostPorts::take_serials`] or an operator ends the doubt. [`MovedAdapters`] raises it by what other hosts' BMCs show.
+//!    [`HostPorts::take_serials`] or an operator ends the doubt. [`MovedAdapters`] raises and ends it by what all BMCs show.
 //! 5. [`Standing`] compares the stored ports with the instance's request, for rules, tenants and operators.
 //!
 //! # Limits

@@ -39,6 +39,8 @@ pub(super) enum Doubt {
     Serial { replaced: String },
     /// The BMC of that other host shows the adapter with this serial number, which was this host's.
     Moved { serial: String, seen_in: String },
+    /// The host's BMC has shown this serial number of that other host, while one of its own adapters has none.
+    Received { received: String, from: String },
     /// After a restore, the port lacked this key while other ports of its host had it. The backup may lack a doubt.
     Restored { lacked: PKey },
     /// The port may be the other half of that host's mix-up. This also ends once no doubt from a restore is left.
@@ -199,8 +201,12 @@ impl Place {
         }
     }
 
+    pub(super) fn is_doubted_by_bmc(&self) -> bool {
+        matches!(self.doubt, Some(Doubt::Serial { .. } | Doubt::Moved { .. } | Doubt::Received { .. }))
+    }
+
     pub(super) fn is_doubted_only_by_serial(&self) -> bool {
-        self.doubted_serial().is_some() && self.stranger.is_none()
+        self.is_doubted_by_bmc() && self.stranger.is_none()
     }
 
     /// Returns true if an operator's word has moved the port off a cable that no host is known to have yet. The mix-up is
@@ -231,6 +237,9 @@ impl Place {
             }
             Doubt::Moved { serial, seen_in } => {
                 format!("may be in {seen_in}, whose BMC has shown this host's adapter {serial}")
+            }
+            Doubt::Received { received, from } => {
+                format!("may be in {from}, whose adapter {received} the BMC has shown in place of one without a serial number")
             }
             Doubt::Restored { lacked } => {
                 format!("may be in another machine, as it had lost the key {lacked} before the site was restored")

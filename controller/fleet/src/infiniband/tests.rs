@@ -122,7 +122,7 @@ impl Rack {
         let moved = MovedAdapters::among(NAMES.into_iter().zip(&self.hosts));
         for (name, host) in NAMES.into_iter().zip(&mut self.hosts) {
             cabling.locate(host, Timestamp::default());
-            moved.doubt(name, host, || true, &cabling, Timestamp::default());
+            moved.judge(name, host, || true, &cabling, Timestamp::default());
         }
     }
 
@@ -243,7 +243,7 @@ fn doubts_by_other_bmc(shown: &[&str], on_fabric: &[u64], is_on: bool) -> [bool;
     let cable = |guid: &u64| CableReading { guid: *guid, switch_guid: 1, switch_port: u32::try_from(*guid).unwrap() };
     let cabling = Cabling::of(&FabricStatus { cables: on_fabric.iter().map(cable).collect(), ..Default::default() });
     let moved = MovedAdapters::among(names.into_iter().zip(&hosts));
-    moved.doubt(names[1], &mut hosts[1], || is_on, &cabling, Timestamp::default());
+    moved.judge(names[1], &mut hosts[1], || is_on, &cabling, Timestamp::default());
     [0, 1].map(|at| hosts[1].ports[at].place.is_in_doubt())
 }
 
@@ -255,45 +255,92 @@ fn another_hosts_bmc_raises_a_doubt_only_where_the_fabric_does_not_explain_the_m
     assert_eq!(doubts_by_other_bmc(&["none", "B"], &[3, 4], true), [false, false], "several hosts show this text");
 }
 
+/// Has a host's BMC show these serial numbers, and the site read the fabric. Returns which hosts then have an alert.
+fn alerts_after(rack: &mut Rack, at: usize, serials: &[&str]) -> [bool; 2] {
+    rack.hosts[at].take_serials(&Vec::from_iter(serials.iter().map(|serial| Some((*serial).to_owned()))));
+    rack.survey();
+    [0, 1].map(|at| rack.has_alert(at))
+}
+
+/// Returns a rack whose serial numbers are known, and are read again only by [`alerts_after`].
+fn rack_with_known_serials() -> Rack {
+    Rack { has_serials: false, ..Rack::new(true) }
+}
+
 #[test]
 fn an_adapter_that_moves_into_the_same_empty_slot_again_raises_the_doubt_again() {
-    let mut rack = Rack { has_serials: false, ..Rack::new(true) };
-    let show = |host: &mut HostPorts, serials: &[&str]| {
-        // The last adapter shows no serial number, so no reading is a full witness.
-        host.take_serials(&Vec::from_iter(serials.iter().map(|serial| Some((*serial).to_owned())).chain([None])));
-    };
-    for has_moved in [true, false, true, false] {
-        show(&mut rack.hosts[0], if has_moved { &["MT10", "MT11"] } else { &["MT10"] });
-        show(&mut rack.hosts[1], if has_moved { &[] } else { &["MT11"] });
-        rack.survey();
-        assert_eq!([rack.has_alert(0), rack.has_alert(1)], [false, has_moved]);
+    let mut rack = rack_with_known_serials();
+    for _ in 0..2 {
+        assert_eq!(alerts_after(&mut rack, 0, &["MT10", "MT11"]), [false, true]);
+        assert_eq!(alerts_after(&mut rack, 0, &["MT10"]), [false, true], "it may have gone to a third machine");
+        assert_eq!(alerts_after(&mut rack, 1, &["MT11"]), [false, false]);
     }
 }
 
 #[test]
-fn the_doubt_of_swapped_adapters_ends_for_each_host_as_soon_as_its_own_bmc_shows_them_back() {
-    let swap = [Step::SwapAdapters, Step::SwapCables, Step::Survey];
-    let swapped = Rack::new(true).after(&swap);
-    let back = Rack { is_second_bmc_dead: true, ..swapped }.after(&swap);
-    assert_eq!([back.has_alert(0), back.has_alert(1)], [false, true]);
+fn a_stale_reading_of_the_former_host_ends_no_doubt() {
+    let mut rack = rack_with_known_serials();
+    alerts_after(&mut rack, 0, &["MT10", "MT11"]);
+    assert_eq!(alerts_after(&mut rack, 1, &["MT11"]), [false, true]);
+    assert_eq!(alerts_after(&mut rack, 1, &[]), [false, true]);
 }
 
 #[test]
-fn a_host_with_an_unnamed_adapter_shows_that_another_hosts_has_come() {
-    let mut rack = Rack { has_serials: false, ..Rack::new(true) };
-    let unnamed = Port { slot: "0000:4c:00.0/1".into(), ..port(Guid::new(0xc).unwrap()) };
+fn an_operators_word_holds_until_the_hosts_own_bmc_lacks_the_adapter() {
+    let mut rack = rack_with_known_serials();
+    alerts_after(&mut rack, 0, &["MT10", "MT11"]);
+    rack.hosts[1].confirm_adapters();
+    assert_eq!(alerts_after(&mut rack, 1, &["MT11"]), [false, false]);
+    assert_eq!(alerts_after(&mut rack, 1, &[]), [false, true]);
+}
+
+#[test]
+fn the_doubts_of_swapped_adapters_end_once_both_bmcs_show_them_back_in_either_order() {
+    let own = ["MT10", "MT11"];
+    for [first, second] in [[0, 1], [1, 0]] {
+        let mut rack = rack_with_known_serials();
+        assert_eq!(alerts_after(&mut rack, 0, &[own[1]]), [true, true]);
+        assert_eq!(alerts_after(&mut rack, 1, &[own[0]]), [true, true]);
+        assert_eq!(alerts_after(&mut rack, first, &[own[first]]), [true, true]);
+        assert_eq!(alerts_after(&mut rack, second, &[own[second]]), [false, false]);
+    }
+}
+
+#[test]
+fn a_swap_with_an_adapter_that_has_no_serial_takes_the_keys_of_both_hosts() {
+    let mut rack = rack_with_known_serials();
+    let unnamed = Port { slot: "0000:4c:00.0/1".into(), is_down_for_host: true, ..port(Guid::new(0xc).unwrap()) };
     rack.hosts[0].take_inventory(vec![port(rack.adapters[0]), unnamed]);
-    for second in [None, Some("MT11".to_owned())] {
-        assert!(!rack.has_alert(1));
-        rack.hosts[0].take_serials(&[Some("MT10".to_owned()), second]);
-        rack.survey();
+    assert_eq!(alerts_after(&mut rack, 0, &["MT10"]), [false, false]);
+    assert_eq!(alerts_after(&mut rack, 0, &["MT10", "MT11"]), [true, true]);
+    assert!(rack.hosts[0].mix_up().unwrap().contains("may be in host-2, whose adapter MT11"));
+    rack.hosts[0].confirm_adapters();
+    assert_eq!(alerts_after(&mut rack, 0, &["MT10", "MT11"]), [false, true]);
+}
+
+#[test]
+fn a_doubt_names_the_host_that_shows_the_adapter_now() {
+    let names = ["host-1", "host-2", "host-3"];
+    let mut hosts: [HostPorts; 3] = Default::default();
+    for (host, number) in hosts.iter_mut().zip(1..) {
+        host.take_inventory(vec![port(Guid::new(number).unwrap())]);
+        host.take_serials(&[Some(format!("MT{number}"))]);
     }
-    assert!(!rack.has_key_of(1, rack.adapters[1]));
+    let cables = vec![CableReading { guid: 1, switch_guid: 1, switch_port: 1 }];
+    let cabling = Cabling::of(&FabricStatus { cables, ..Default::default() });
+    for to in [1, 2] {
+        for at in [1, 2] {
+            hosts[at].take_serials(&[Some(format!("MT{}", at + 1)), (at == to).then(|| "MT1".to_owned())]);
+        }
+        let moved = MovedAdapters::among(names.into_iter().zip(&hosts));
+        moved.judge(names[0], &mut hosts[0], || true, &cabling, Timestamp::default());
+        assert!(hosts[0].mix_up().unwrap().contains(&format!("may be in {}", names[to])));
+    }
 }
 
 #[test]
 fn a_text_that_two_hosts_show_for_a_further_adapter_cuts_neither_off() {
-    let mut rack = Rack { has_serials: false, ..Rack::new(true) };
+    let mut rack = rack_with_known_serials();
     for (host, own) in rack.hosts.iter_mut().zip(["MT10", "MT11"]) {
         host.take_serials(&[own, "PN123"].map(|serial| Some(serial.to_owned())));
     }

@@ -1,18 +1,16 @@
 //! Adapters and cables that are lost, replaced or mixed up. A port's first cable has the number of its GUID's last digits.
 
 use app::drivers::Infiniband;
-use fleet::infiniband::HostPorts;
 use proto::{
     common::InstanceId,
     fabric::CableReading,
     forge::{TenantState, forge_server::Forge as _, machine_discovery_info::DiscoveryData},
-    site::{AcceptPartsRequest, AcceptedParts, ReachRequest, ResumeSiteRequest, site_server::Site as _},
+    site::{AcceptPartsRequest, AcceptedParts, ReachRequest, site_server::Site as _},
 };
 use serde_json::json;
 use tonic::{Code, Request, Status};
-use types::Timestamp;
 
-use super::{Fabric, absent, active, guid, reported};
+use super::{Fabric, absent, guid, reported};
 use crate::support::{Database, host};
 
 pub(super) const RED: u32 = 0x1a;
@@ -29,7 +27,7 @@ impl Fabric {
         (site, first)
     }
 
-    async fn plug_as_built(&mut self) {
+    pub(super) async fn plug_as_built(&mut self) {
         for guid in (1..=3).flat_map(|n| [guid(n, 1), guid(n, 2)]) {
             self.plug(guid, u32::try_from(guid & 0xfff).unwrap());
         }
@@ -81,27 +79,6 @@ impl Fabric {
         let request =
             AcceptPartsRequest { host: format!("host-{n}"), ports: vec![port.into()], take_from, ..Default::default() };
         Ok(self.operators.accept_parts(Request::new(request)).await?.into_inner())
-    }
-
-    /// Stores that the BMC of host `n` has shown these serial numbers of its two adapters.
-    async fn show_serials(&self, n: usize, serials: [&str; 2]) {
-        let mut ports = HostPorts::of(&self.store.read().await.unwrap().host_record(&host(n)).await.unwrap());
-        ports.take_serials(&serials.map(|serial| Some(serial.to_owned())));
-        self.write(async |tx| tx.put_finding(&host(n), &ports.finding(Timestamp::now())).await.unwrap()).await;
-    }
-
-    /// Pauses the site as a restore would, and resumes it by force.
-    async fn resume_after_restore(&mut self) -> Vec<String> {
-        let now = Timestamp::now().micros().to_string();
-        self.write(async |tx| tx.put_site_note("restored_at", &now).await.unwrap()).await;
-        self.store.load_pause().await.unwrap();
-        self.round().await;
-        let request = ResumeSiteRequest { force: true, ..Default::default() };
-        let resumed = self.operators.resume_site(Request::new(request)).await.unwrap().into_inner();
-        for n in 1..=3 {
-            self.set_trust(n, fleet::DatabaseTrust::Vouched).await;
-        }
-        resumed.next_steps
     }
 
     async fn details(&self, id: &InstanceId) -> String {
@@ -166,43 +143,6 @@ async fn swapping_the_cables_of_mixed_up_adapters_gives_no_key_back() {
     site.round().await;
     assert_eq!(site.first_keys().await, [GREEN, RED]);
     assert_eq!(site.overview("").await.ports, []);
-}
-
-#[tokio::test]
-async fn a_restore_from_before_a_mix_up_gives_no_key_back() {
-    let database = Database::sqlite();
-    let (mut site, _) = Fabric::cabled(&database).await;
-    site.odd = [(guid(1, 1), active(&[0x7fff])), (guid(1, 2), active(&[0x801a, 0x7fff]))].into();
-    let steps = site.resume_after_restore().await;
-    assert!(steps.concat().contains("0x0002c90300000101 in 0000:01:00.0/1 of host-1"), "{steps:?}");
-    site.odd.clear();
-    site.round().await;
-    assert_eq!(site.keys(1).await, [NO_KEY, RED]);
-    assert!(site.alerts(3).await.concat().contains("may be in host-1"), "the free host may be the other half");
-    site.accept(1, "cables", false).await.unwrap();
-    site.round().await;
-    assert_eq!(site.keys(1).await, [RED; 2]);
-    assert_eq!(site.alerts(3).await, [""; 0]);
-}
-
-#[tokio::test]
-async fn after_a_restore_a_host_without_its_key_gets_it_back_only_once_its_bmc_shows_the_same_serials() {
-    for (shown, key) in [(["MT1", "MT2"], RED), (["MT1", "MT9"], NO_KEY)] {
-        let database = Database::sqlite();
-        let mut site = Fabric::with_sensors(&database).await;
-        site.member(1, &site.partition("red").await).await;
-        site.plug_as_built().await;
-        site.show_serials(1, ["MT1", "MT2"]).await;
-        site.odd = [1, 2].map(|port| (guid(1, port), active(&[0x7fff]))).into();
-        site.resume_after_restore().await;
-        site.odd.clear();
-        site.round().await;
-        assert_eq!(site.keys(1).await, [NO_KEY; 2]);
-
-        site.show_serials(1, shown).await;
-        site.round().await;
-        assert_eq!(site.keys(1).await, [key; 2], "{shown:?}");
-    }
 }
 
 #[tokio::test]

@@ -1,14 +1,19 @@
 //! Keys that a lost database may have given out.
 
 use controller::Timestamp;
-use fleet::DatabaseTrust;
+use fleet::{DatabaseTrust, infiniband::HostPorts};
 use proto::{
     fabric::{ConfiguredPartition, FabricStatus},
     forge::TenantState,
+    site::{ResumeSiteRequest, site_server::Site as _},
 };
-use tonic::Code;
+use tonic::{Code, Request};
 
-use super::{Fabric, POOL, absent, active, all_ports, guid};
+use super::{
+    Fabric, POOL, absent, active, all_ports,
+    cables::{NO_KEY, RED},
+    guid,
+};
 use crate::support::{Database, TENANT, host};
 
 impl Fabric {
@@ -18,6 +23,27 @@ impl Fabric {
             tx.put_finding(&host(n), &finding).await.unwrap();
         })
         .await;
+    }
+
+    /// Stores that the BMC of host `n` has shown these serial numbers of its two adapters.
+    async fn show_serials(&self, n: usize, serials: [&str; 2]) {
+        let mut ports = HostPorts::of(&self.store.read().await.unwrap().host_record(&host(n)).await.unwrap());
+        ports.take_serials(&serials.map(|serial| Some(serial.to_owned())));
+        self.write(async |tx| tx.put_finding(&host(n), &ports.finding(Timestamp::now())).await.unwrap()).await;
+    }
+
+    /// Pauses the site as a restore would, and resumes it by force.
+    async fn resume_after_restore(&mut self) -> Vec<String> {
+        let now = Timestamp::now().micros().to_string();
+        self.write(async |tx| tx.put_site_note("restored_at", &now).await.unwrap()).await;
+        self.store.load_pause().await.unwrap();
+        self.round().await;
+        let request = ResumeSiteRequest { force: true, ..Default::default() };
+        let resumed = self.operators.resume_site(Request::new(request)).await.unwrap().into_inner();
+        for n in 1..=3 {
+            self.set_trust(n, DatabaseTrust::Vouched).await;
+        }
+        resumed.next_steps
     }
 }
 
@@ -59,4 +85,41 @@ async fn no_key_is_given_out_before_the_whole_fabric_has_been_read() {
     site.round().await;
     assert_eq!(site.keys(1).await, [0x1a; 2]);
     site.partition("b").await;
+}
+
+#[tokio::test]
+async fn a_restore_from_before_a_mix_up_gives_no_key_back() {
+    let database = Database::sqlite();
+    let (mut site, _) = Fabric::cabled(&database).await;
+    site.odd = [(guid(1, 1), active(&[0x7fff])), (guid(1, 2), active(&[0x801a, 0x7fff]))].into();
+    let steps = site.resume_after_restore().await;
+    assert!(steps.concat().contains("0x0002c90300000101 in 0000:01:00.0/1 of host-1"), "{steps:?}");
+    site.odd.clear();
+    site.round().await;
+    assert_eq!(site.keys(1).await, [NO_KEY, RED]);
+    assert!(site.alerts(3).await.concat().contains("may be in host-1"), "the free host may be the other half");
+    site.accept(1, "cables", false).await.unwrap();
+    site.round().await;
+    assert_eq!(site.keys(1).await, [RED; 2]);
+    assert_eq!(site.alerts(3).await, [""; 0]);
+}
+
+#[tokio::test]
+async fn after_a_restore_a_host_without_its_key_gets_it_back_only_once_its_bmc_shows_the_same_serials() {
+    for (shown, key) in [(["MT1", "MT2"], RED), (["MT1", "MT9"], NO_KEY)] {
+        let database = Database::sqlite();
+        let mut site = Fabric::with_sensors(&database).await;
+        site.member(1, &site.partition("red").await).await;
+        site.plug_as_built().await;
+        site.show_serials(1, ["MT1", "MT2"]).await;
+        site.odd = [1, 2].map(|port| (guid(1, port), active(&[0x7fff]))).into();
+        site.resume_after_restore().await;
+        site.odd.clear();
+        site.round().await;
+        assert_eq!(site.keys(1).await, [NO_KEY; 2]);
+
+        site.show_serials(1, shown).await;
+        site.round().await;
+        assert_eq!(site.keys(1).await, [key; 2], "{shown:?}");
+    }
 }

@@ -67,7 +67,7 @@ async fn put_in_slot(
         return ports.put_in_slot(slot, guid, &host.name, None, now).map_err(wrong_slot);
     };
     if *word == Word::NothingMoved {
-        return Err(ask_what_moved(host, &format!("{guid} of {owner} is on a cable of {}", host.name)));
+        return Err(ask_what_moved(host, ports, &format!("{guid} of {owner} is on a cable of {}", host.name)));
     }
     let owner = stored_host(tx, &owner).await?;
     let before = HostPorts::FINDING.read_or_default(&tx.host_record(&owner.id).await?)?;

@@ -13,8 +13,7 @@ use crate::ops::error::OpError;
 pub(super) fn trusted_strangers(host: &Host, ports: &HostPorts, word: &Word) -> Result<Vec<(String, Guid)>, OpError> {
     let strangers = ports.strangers_by_slot();
     if let Some(mix_up) = other_meaning(host, ports, &strangers, word) {
-        let has_other_guids = ports.ports.iter().any(|port| port.place.has_stranger());
-        return Err(if has_other_guids { ask_what_moved(host, &mix_up) } else { ask_whether_moved(host, &mix_up) });
+        return Err(ask_what_moved(host, ports, &mix_up));
     }
     if strangers.is_empty() {
         return match unknown_adapter(ports, word) {
@@ -105,21 +104,17 @@ fn ask_for_labels(host: &Host, why: &str) -> OpError {
     ))
 }
 
-pub(super) fn ask_what_moved(host: &Host, mix_up: &str) -> OpError {
+pub(super) fn ask_what_moved(host: &Host, ports: &HostPorts, mix_up: &str) -> OpError {
+    // Without another GUID on the host's cables, `--moved adapters` would name none.
+    let other_answer = if ports.ports.iter().any(|port| port.place.has_stranger()) {
+        "`--moved adapters` if each has the one that was seen on its cable"
+    } else {
+        "even if no cable has moved"
+    };
     OpError::FailedPrecondition(format!(
         "{mix_up}. Look which adapter is in each of these slots of {}, because the wrong answer can join two tenants. Give \
-         `--moved cables` if each has the one that the site lists, `--moved adapters` if each has the one that was seen on \
-         its cable, and otherwise `--port SLOT=GUID` for each",
-        host.name
-    ))
-}
-
-/// Asks like [`ask_what_moved`] where no other GUID was on the host's cables, so that `--moved adapters` would name none.
-fn ask_whether_moved(host: &Host, mix_up: &str) -> OpError {
-    OpError::FailedPrecondition(format!(
-        "{mix_up}. Look which adapter is in each of these slots of {}, because the wrong answer can join two tenants. Give \
-         `--moved cables` if each has the one that the site lists, even if no cable has moved, and otherwise \
-         `--port SLOT=GUID` for each slot that has an adapter. Name none for an empty slot, whose port must stay without a key",
+         `--moved cables` if each has the one that the site lists, {other_answer}, and otherwise `--port SLOT=GUID` for each \
+         slot that has an adapter. Name none for an empty slot, whose port must stay without a key",
         host.name
     ))
 }
