@@ -86,9 +86,12 @@ impl Operations {
         if !site.reservations.all().iter().any(|one| types.contains(&one.instance_type)) {
             return None;
         }
-        let present = self.offer(site, "", outlook).await;
-        let unmet = present.ledger.covers().filter(|(_, cover)| cover.missing > 0);
-        let awaited = Vec::from_iter(unmet.map(|(one, _)| one.name.clone()));
+        let mut awaited = Vec::new();
+        if outlook.horizon == Horizon::Now && site.reservations.all().iter().any(|one| one.tenant == tenant) {
+            let present = self.offer(site, "", outlook).await;
+            let unmet = present.ledger.covers().filter(|(_, cover)| cover.missing > 0);
+            awaited.extend(unmet.map(|(one, _)| one.name.clone()));
+        }
         let outlook = outlook.soon();
         let offer = self.offer(site, "", &outlook).await;
         let covers = offer.ledger.covers().filter(|(one, _)| types.contains(&one.instance_type));
