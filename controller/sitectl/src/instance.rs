@@ -282,6 +282,12 @@ pub(crate) async fn run(
             }
             if wait.wait {
                 let server = controller.site.get_server(reference).await.map_err(controller.failure())?.into_inner();
+                if server.state == "failed" && !reinstall {
+                    return Err(Failure::Refused(format!(
+                        "{} is being restarted, but it had failed before, so this command does not wait for it: {}",
+                        server.name, server.details
+                    )));
+                }
                 return answer_with(&wait.until(&mut controller, vec![server], "ready").await?, format);
             }
             let said = if reinstall { "is being reinstalled" } else { "is being restarted" };

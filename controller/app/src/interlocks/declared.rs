@@ -8,7 +8,7 @@ use super::{
     other_instance::{LOST_RELEASE, OTHER_INSTANCE},
     pass::OperatorPass,
     retirement::Retirement,
-    served::Served,
+    served::{RUNS_QUARANTINE, Served},
     tenancy::{RETURN, Tenancy},
     unknown_tenant::FENCED_QUARANTINE,
 };
@@ -21,6 +21,7 @@ pub(crate) const DECLARED_FINDINGS: &[Declaration] = &[
     Declaration::of(&LOST_HAND_OVER),
     Declaration::of(&FENCED_QUARANTINE),
     Declaration::of(&Served::BEFORE_QUARANTINE),
+    Declaration::of(&RUNS_QUARANTINE),
     Declaration::of(&OTHER_INSTANCE),
     Declaration::of(&LOST_RELEASE),
     Declaration::of(&OperatorPass::FINDING),

@@ -61,7 +61,8 @@ pub(crate) use other_instance::{
 };
 pub(crate) use pass::OperatorPass;
 pub(crate) use retirement::Retirement;
-pub(crate) use served::Served;
+pub use served::shows_quarantine;
+pub(crate) use served::{RUNS_QUARANTINE, Served};
 pub(crate) use tenancy::{RETURN, Tenancy};
 pub(crate) use unknown_tenant::{
     Doubt, FENCED_QUARANTINE, has_reported_since, is_doubt_settled, is_quarantine_for_fenced, unknown_tenant_risk,

@@ -9,7 +9,10 @@ use super::{
     dpu_health::{has_faulty_dpu, silent_dpus},
     power::Power,
 };
-use crate::power::{self, Owner};
+use crate::{
+    interlocks::shows_quarantine,
+    power::{self, Owner},
+};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Condition {
@@ -29,7 +32,7 @@ impl Condition {
     /// Returns the conditions of the host's instance.
     pub(crate) fn all_of(record: &HostRecord, rules: &RuleSet, now: Timestamp) -> Vec<Self> {
         let mut conditions = Vec::new();
-        if record.is_quarantined() {
+        if shows_quarantine(record) {
             conditions.push(Self::Quarantined);
         }
         if record.fenced_dpu().is_some() {
@@ -62,7 +65,7 @@ impl Condition {
             return Some(Self::Silent);
         }
         // A fault makes no difference to the tenant of a host that is cut off anyway.
-        if should_run && !record.is_quarantined() && has_faulty_dpu(record, rules) {
+        if should_run && !shows_quarantine(record) && has_faulty_dpu(record, rules) {
             return Some(Self::Degraded);
         }
         None

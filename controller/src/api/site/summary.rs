@@ -45,7 +45,7 @@ pub(super) fn host(record: &HostRecord, purposes: &Purposes) -> site::HostSummar
         instance_name: record.instance.as_ref().map(|instance| instance.metadata.name.clone()).unwrap_or_default(),
         dpus: u32::try_from(record.dpus.len()).unwrap_or(u32::MAX),
         dpus_ready: u32::try_from(ready).unwrap_or(u32::MAX),
-        quarantined: record.is_quarantined(),
+        quarantined: app::shows_quarantine(record),
         quarantine_leaves_open: app::infiniband::quarantine_leaves_open(record),
         quarantine_waits_for: app::fabric::quarantine_wait(record),
         instance_type: record.host.instance_type.clone().unwrap_or_default(),

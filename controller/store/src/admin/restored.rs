@@ -50,7 +50,7 @@ impl Tx {
         // A paused site reads no sensors, so nothing keeps the backup's readings of the power current.
         self.remove_from_all_hosts(FindingId::POWER_WATCH).await?;
         self.fail_restored_installations(now).await?;
-        self.drop_restored_requests().await?;
+        self.drop_restored_requests(now).await?;
         self.end_installations_at_every_boot(now).await?;
         self.withdraw_restored_approvals().await?;
         self.date_restored_reports(now).await?;
@@ -92,7 +92,14 @@ impl Tx {
     }
 
     /// Drops the requests that must not be carried out twice: a second reinstallation would destroy a tenant's data.
-    async fn drop_restored_requests(&mut self) -> Result<()> {
+    async fn drop_restored_requests(&mut self, now: Timestamp) -> Result<()> {
+        for host in self.hosts_with_request(RequestKind::CustomIpxe).await? {
+            if let Some(instance) = self.instance_on(&host).await? {
+                let cause =
+                    "the site was restored, so its reinstallation was dropped: if that has not happened, ask again";
+                self.note_instance(&instance, cause, "an operator", now).await?;
+            }
+        }
         for kind in [RequestKind::CustomIpxe, RequestKind::InstanceReboot, RequestKind::Maintenance] {
             for host in self.hosts_with_request(kind).await? {
                 self.remove_request(&host, kind).await?;

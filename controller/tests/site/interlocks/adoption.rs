@@ -1,5 +1,7 @@
 //! An instance that came after the backup is made again from its DPUs' reports, and its network stays as it is.
 
+mod quarantines;
+
 use app::ops::{Caller, ConfigPoll, Role};
 use controller::Config;
 use prost::Message as _;
@@ -16,8 +18,7 @@ use super::{
     hold, reach, settle,
 };
 use crate::support::{
-    DPUS, Desk, ManagedSite, TENANT, acknowledgement, allocation, dpu, for_virtual, host, interface, interface_at,
-    settings,
+    DPUS, ManagedSite, TENANT, acknowledgement, allocation, dpu, for_virtual, host, interface, interface_at, settings,
 };
 
 struct Backup(tempfile::TempDir);
@@ -406,161 +407,6 @@ async fn an_instance_whose_release_is_under_way_at_the_restore_does_not_come_bac
     assert!(accept(&site).await.unwrap_err().message().contains("has ended since the backup"));
     site.release(&released).await.unwrap();
     accept(&site).await.unwrap();
-}
-
-#[tokio::test]
-async fn a_quarantine_gives_a_fenced_dpu_nothing_of_an_instance_that_has_ended() {
-    for has_later_tenant in [false, true] {
-        let site = free_site(1).await;
-        let vpc = site.create_vpc().await;
-        let ended = rent(&site, 1, &vpc).await;
-        let backup = Backup::of(&site).await;
-        end(&site, 1, &ended).await;
-        if has_later_tenant {
-            rent(&site, 1, &vpc).await;
-        }
-        let mut site = backup.restore_and_hear(site, 1).await;
-        for is_restored_again in [false, true] {
-            if is_restored_again {
-                site = backup.restore_and_hear(site, 1).await;
-                assert!(accept(&site).await.unwrap_err().message().contains("has ended since the backup"));
-            }
-            site.app.operations().set_quarantine(&Caller::new(Role::Operator, None), &host(1), None).await.unwrap();
-            assert_eq!(config_of(&site, 1, 0).await.instance_id, None);
-            site.acknowledge_all(1).await;
-            assert!(accept(&site).await.unwrap_err().message().contains("has ended since the backup"));
-        }
-    }
-}
-
-#[tokio::test]
-async fn a_quarantine_before_a_dpus_first_report_brings_no_ended_instance_back_and_loses_no_later_one() {
-    for (has_former_tenant, has_later_tenant) in [(true, false), (true, true), (false, true)] {
-        let site = free_site(1).await;
-        let vpc = site.create_vpc().await;
-        let ended = if has_former_tenant { Some(rent(&site, 1, &vpc).await) } else { None };
-        let backup = Backup::of(&site).await;
-        if let Some(ended) = &ended {
-            end(&site, 1, ended).await;
-        }
-        let later = if has_later_tenant { Some(rent(&site, 1, &vpc).await) } else { None };
-        let (site, reports) = backup.restore(site, 1).await;
-        let operations = site.app.operations();
-        let operator = Caller::new(Role::Operator, None);
-        operations.set_quarantine(&operator, &host(1), None).await.unwrap();
-
-        let network = reports[0].network_config_version.as_ref().map(|version| version.parse().unwrap());
-        let mut poll = ConfigPoll::default();
-        poll.running.network = network;
-        for _ in 0..2 {
-            assert!(operations.dpu_config(&operator, &dpu(1, 0), poll).await.is_err(), "it has to report first");
-        }
-        for report in reports {
-            site.report(report).await.unwrap();
-        }
-        for place in 0..DPUS {
-            let config = config_of(&site, 1, place).await;
-            assert!(config.instance_id.is_none() && config.managed_host_config.unwrap().quarantine_state.is_some());
-        }
-        site.acknowledge_all(1).await;
-        if has_former_tenant {
-            assert!(accept(&site).await.unwrap_err().message().contains("has ended since the backup"));
-        }
-        adopt_all(&site, usize::from(has_later_tenant)).await;
-        let config = config_of(&site, 1, 0).await;
-        assert_eq!(config.instance_id, later);
-        assert!(config.managed_host_config.unwrap().quarantine_state.is_some());
-    }
-}
-
-#[tokio::test]
-async fn a_quarantined_instance_is_adopted_after_a_second_restore_and_stays_in_quarantine() {
-    for does_agent_keep_config in [true, false] {
-        let site = free_site(1).await;
-        let vpc = site.create_vpc().await;
-        let ended = rent(&site, 1, &vpc).await;
-        let backup = Backup::of(&site).await;
-        end(&site, 1, &ended).await;
-        let later = rent(&site, 1, &vpc).await;
-        let (site, first_reports) = backup.restore(site, 1).await;
-        for report in &first_reports {
-            site.report(report.clone()).await.unwrap();
-        }
-        site.app.operations().set_quarantine(&Caller::new(Role::Operator, None), &host(1), None).await.unwrap();
-
-        let (site, reports) = backup.restore(site, 1).await;
-        for (mut report, first) in reports.into_iter().zip(first_reports) {
-            if does_agent_keep_config {
-                report.holdings = first.holdings;
-            }
-            let filters = forge::DpuFilters { is_quarantined: true, ..Default::default() };
-            report.holdings.as_mut().unwrap().filters = Some(filters);
-            site.report(report).await.unwrap();
-        }
-        adopt_all(&site, usize::from(does_agent_keep_config)).await;
-        if !does_agent_keep_config {
-            site.release(&ended).await.unwrap();
-            accept(&site).await.unwrap();
-        }
-        let config = config_of(&site, 1, 0).await;
-        assert_eq!(config.instance_id, does_agent_keep_config.then_some(later));
-        assert!(config.managed_host_config.unwrap().quarantine_state.is_some());
-    }
-}
-
-#[tokio::test]
-async fn a_public_address_that_a_quarantine_hides_is_named_as_lost() {
-    let site = free_site(1).await;
-    let vpc = site.create_vpc().await;
-    let backup = Backup::of(&site).await;
-    rent(&site, 1, &vpc).await;
-    site.app.operations().set_quarantine(&Caller::new(Role::Operator, None), &host(1), None).await.unwrap();
-    let (site, mut reports) = backup.restore(site, 1).await;
-    reports[0].holdings.as_mut().unwrap().public_addresses = vec!["198.51.100.7".into()];
-    for report in reports {
-        site.report(report).await.unwrap();
-    }
-    let lost = adopt_all(&site, 1).await.remove(0).lost;
-    assert!(lost.iter().any(|what| what.starts_with("whether the public address 198.51.100.7 was")), "{lost:?}");
-}
-
-#[tokio::test]
-async fn the_alert_of_a_fenced_dpu_names_the_adoption_and_a_quarantine_that_the_backup_lacks() {
-    let site = free_site(1).await;
-    let vpc = site.create_vpc().await;
-    let backup = Backup::of(&site).await;
-    let id = rent(&site, 1, &vpc).await;
-    let (site, mut reports) = backup.restore(site, 1).await;
-    let mut alerts = Vec::new();
-    for is_quarantined in [false, true] {
-        reports[0].holdings.as_mut().unwrap().filters =
-            Some(forge::DpuFilters { is_quarantined, ..Default::default() });
-        site.report(reports[0].clone()).await.unwrap();
-        let record = site.record(1).await;
-        let entry = record.health[&dpu(1, 0)].iter().find(|entry| entry.report.source == fleet::HELD_SOURCE).unwrap();
-        let alert = entry.report.alerts[0].clone();
-        let way_out = format!("instance {}, which the site lacks. `sitectl instance adopt host-1`", id.value);
-        assert!(alert.message.contains(&way_out), "{alert:?}");
-        assert_eq!(alert.message.ends_with("blocks all traffic of its host"), is_quarantined);
-        alerts.push(alert);
-    }
-    assert_eq!(alerts[0].in_alert_since, alerts[1].in_alert_since);
-}
-
-#[tokio::test]
-async fn clearing_a_quarantine_promises_no_traffic_that_a_fenced_dpu_still_blocks() {
-    let site = free_site(1).await;
-    let vpc = site.create_vpc().await;
-    let backup = Backup::of(&site).await;
-    rent(&site, 1, &vpc).await;
-    let site = backup.restore_and_hear(site, 1).await;
-    resume(&site, true).await;
-    let desk = Desk::serving(site).await;
-    let clear = "dpu quarantine host-1 --clear";
-    assert!(desk.printed(clear).await.contains("its fenced DPU keeps any that it runs"));
-    desk.succeed("dpu quarantine host-1 --yes").await;
-    let answer = desk.printed(clear).await;
-    assert!(answer.contains("blocks its traffic until you adopt its instance"), "{answer}");
 }
 
 #[tokio::test]

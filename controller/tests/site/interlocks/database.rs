@@ -236,6 +236,9 @@ async fn a_restore_repeats_no_reinstallation_and_no_hand_over_unasked() {
         settle(&site, n).await;
     }
     assert_eq!([1, 2].map(|n| site.bmc(n).resets().len()), [1, 0]);
+    let id = site.record(1).await.instance.unwrap().id;
+    let history = site.store.read().await.unwrap().instance_history(id).await.unwrap();
+    assert!(history.iter().any(|entry| entry.cause.contains("its reinstallation was dropped")));
     assert_eq!(
         (hold(&site, 1).await, hold(&site, 2).await.as_deref()),
         (None, Some("database: redfish.compare_accounts"))

@@ -1,6 +1,6 @@
 //! Finds the InfiniBand partitions of a reported instance. Its config names their ids, and the fabric shows their keys.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use fleet::{
     IbPartition, IbPartitionId,
@@ -37,6 +37,9 @@ impl Adoption<'_> {
                         "the InfiniBand partition `{name}` is not the one that its ports are in"
                     )));
                 }
+                if stored.metadata.name == recovered_name(stored.pkey) {
+                    self.lost.push(lost_name(stored.pkey));
+                }
                 continue;
             }
             let key = match key.or_else(|| self.key_of_other_members(id)) {
@@ -50,9 +53,9 @@ impl Adoption<'_> {
                     holder.metadata.name, holder.tenant
                 )));
             }
-            let metadata = forge::Metadata { name: format!("recovered-{key}"), ..Default::default() };
+            let metadata = forge::Metadata { name: recovered_name(key), ..Default::default() };
             self.steps.push(format!("makes its InfiniBand partition again, as `{}`", metadata.name));
-            self.lost.push(format!("the name and labels of the partition that is now `{}`", metadata.name));
+            self.lost.push(lost_name(key));
             let version = ConfigVersion::first(self.now.micros());
             let partition = IbPartition::new(id, self.reported.tenant.clone(), key, metadata, version);
             self.tx.put_partition(&partition).await?;
@@ -65,15 +68,9 @@ impl Adoption<'_> {
     /// site is paused, so the ports would otherwise seem to be leaving their partition.
     pub(super) async fn keep_memberships(&mut self) -> Result<(), OpError> {
         let record = self.tx.host_record(&self.reported.host).await?;
-        let switches = self.ops.queries.switches();
-        let Some((settings, standing)) = switches.fabric.as_ref().zip(Standing::of(&record, switches)) else {
-            return Ok(());
-        };
-        let Some(report) = self.ops.fabric.last_complete_report() else { return Ok(()) };
-        if standing.is_cut_off || standing.asked.is_empty() {
-            return Ok(());
-        }
-        let on_ports = keys_by_port(&report, settings.pool);
+        let standing = Standing::of(&record, self.ops.queries.switches());
+        let Some(standing) = standing.filter(|one| !one.is_cut_off && !one.asked.is_empty()) else { return Ok(()) };
+        let Some(on_ports) = self.keys_on_ports() else { return Ok(()) };
         let partitions = self.tx.partitions().await?;
         let now = self.now;
         change_ports(self.tx, &record.host.id, |host| {
@@ -89,10 +86,16 @@ impl Adoption<'_> {
         .await
     }
 
+    /// Returns the keys of the pool that the fabric shows on each port, or `None` if it has not been read completely.
+    fn keys_on_ports(&self) -> Option<HashMap<u64, Vec<PKey>>> {
+        let pool = self.ops.queries.switches().fabric.as_ref()?.pool;
+        Some(keys_by_port(&*self.ops.fabric.last_complete_report()?, pool))
+    }
+
     /// Returns the key that the fabric shows on a port of any other reported instance in a partition.
     fn key_of_other_members(&self, partition: IbPartitionId) -> Option<PKey> {
         let switches = self.ops.queries.switches();
-        let on_ports = keys_by_port(&*self.ops.fabric.last_complete_report()?, switches.fabric.as_ref()?.pool);
+        let on_ports = self.keys_on_ports()?;
         self.reports.values().flatten().find_map(|other| {
             let record = self.cache.host(&other.host)?;
             let standing = Standing::of(&record, switches)?;
@@ -128,11 +131,11 @@ impl Adoption<'_> {
         let interfaces = self.reported.config.infiniband.as_ref().map_or(&[][..], |wishes| &wishes.ib_interfaces);
         let switches = self.ops.queries.switches();
         let record = self.tx.host_record(&self.reported.host).await?;
-        let fabric = switches.fabric.as_ref().zip(Standing::of(&record, switches));
-        let Some((settings, standing)) = fabric.filter(|_| !interfaces.is_empty()) else { return Ok(keys) };
-        let report = self.ops.fabric.last_complete_report();
-        let report = report.ok_or_else(|| refusal("InfiniBand has not been read yet: see `sitectl ib status`"))?;
-        let on_ports = keys_by_port(&report, settings.pool);
+        let Some(standing) = Standing::of(&record, switches).filter(|_| !interfaces.is_empty()) else {
+            return Ok(keys);
+        };
+        let on_ports = self.keys_on_ports();
+        let on_ports = on_ports.ok_or_else(|| refusal("InfiniBand has not been read yet: see `sitectl ib status`"))?;
         for interface in interfaces {
             let id = partition_of(interface).ok_or_else(|| refusal("an InfiniBand interface names no partition"))?;
             let port = standing.stored.named_by(interface).filter(|port| port.taken_by.is_none());
@@ -141,4 +144,14 @@ impl Adoption<'_> {
         }
         Ok(keys)
     }
+}
+
+/// Returns the name that a partition gets when an adoption makes it again.
+fn recovered_name(key: PKey) -> String {
+    format!("recovered-{key}")
+}
+
+/// Words what each member's tenant is told of such a partition.
+fn lost_name(key: PKey) -> String {
+    format!("the name and labels of the partition that is now `{}`", recovered_name(key))
 }

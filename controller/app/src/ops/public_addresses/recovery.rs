@@ -93,8 +93,11 @@ impl Operations {
                      delete {address}`, and {user} gets it back"
                 ));
             } else if is_unnamed(&public) && public.instance.is_none() {
+                // A backup that was made after an earlier restore can have such an address already.
+                let is_in_backup = Some(public.created_at) < self.store.last_restored_at();
+                let when = if is_in_backup { "before an earlier restore" } else { "after the backup" };
                 steps.push(format!(
-                    "{tenant} has taken public address {address} after the backup, and keeps it. Name it with `sitectl \
+                    "{tenant} has taken public address {address} {when}, and keeps it. Name it with `sitectl \
                      public-address create NAME --tenant {tenant}`, and attach it again"
                 ));
             }

@@ -143,6 +143,10 @@ impl<'a> Viewer<'a> {
         let record = self.cache.host_of_dpu(&id);
         let is_for_tenant = self.caller.tenant().is_some();
         let details = match record.as_ref().and_then(|record| record.dpu(&id)) {
+            Some(_) if is_for_tenant && awaited.is_none() => {
+                "it keeps the route that it had before the site's recovery, until the operators have checked that"
+                    .to_owned()
+            }
             Some(_) if is_for_tenant => "a former instance's network has not confirmed its end yet".to_owned(),
             None if is_for_tenant => "an operator has yet to confirm its end on a former instance's network".to_owned(),
             Some(dpu) if awaited.is_none() => format!("DPU {} still routes it from before the restore", dpu.name),

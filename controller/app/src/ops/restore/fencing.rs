@@ -7,7 +7,11 @@ use rules::Purpose;
 use store::{Store, StoreError, Tx};
 use types::{HealthAlert, HealthReport, Timestamp};
 
-use crate::{interlocks::Served, ops::error::OpError, rule_packs::RuleQueries};
+use crate::{
+    interlocks::{RUNS_QUARANTINE, Served},
+    ops::error::OpError,
+    rule_packs::RuleQueries,
+};
 
 /// The versions that a DPU reports as running.
 #[derive(Debug, Clone, Copy, Default)]
@@ -71,6 +75,10 @@ pub(in crate::ops) async fn fence(
     let mut message = format!("{}. {}", why(held), way_out(record, dpu, runs));
     if is_quarantined == Some(true) {
         message += ". It runs a quarantine, which blocks all traffic of its host";
+        if !record.is_quarantined() {
+            message += ", and which the site lacks: quarantine the host again before you accept the DPU";
+        }
+        tx.put_finding(&dpu.id, &RUNS_QUARANTINE.finding(&true, since)).await?;
     }
     let alert = HealthAlert {
         id: queries.rules().of(record).purposes().name_to_raise(Purpose::FencedDpu).to_owned(),
@@ -105,6 +113,7 @@ pub(in crate::ops) async fn unfence(
     store.accept_lost(&dpu.id);
     tx.release_hold(&dpu.id).await?;
     tx.remove_finding(&dpu.id, Served::BEFORE_QUARANTINE.id()).await?;
+    tx.remove_finding(&dpu.id, RUNS_QUARANTINE.id()).await?;
     tx.remove_health_report(&dpu.id, HELD_SOURCE).await?;
     Ok(())
 }
