@@ -48,6 +48,8 @@ pub enum Fault {
     SmallDrive,
     /// The first drive's namespace has only a quarter of the drive's capacity.
     SmallNamespace,
+    /// The first drive manages namespaces but does not tell its capacity, and can only be formatted.
+    MuteDrive,
 }
 
 /// A server with two processors, eight GPUs and InfiniBand adapters, a DPU and two NVMe drives. Its clones are the same machine.
@@ -238,6 +240,11 @@ impl System for FakeMachine {
         match (program, arguments) {
             // To smartctl, that status means a failing disk.
             _ if is_for_first && self.has(Fault::BrokenDrive) => return Ok(fails(8, "Input/output error")),
+            // OACS has only Format NVM and Namespace Management.
+            ("nvme", ["id-ctrl", ..]) if is_for_first && self.has(Fault::MuteDrive) => {
+                return Ok(prints([&[0; 256][..], &[0b1010], &[0; 3839]].concat()));
+            }
+            ("nvme", ["format", volume, ..]) => drop(self.erase(Path::new(volume))?),
             ("nvme", ["id-ctrl", ..]) => {
                 let bytes = if is_for_first && self.has(Fault::SmallDrive) { DRIVE_BYTES / 4 } else { DRIVE_BYTES };
                 // TNVMCAP, and SANICAP with cryptographic erase.

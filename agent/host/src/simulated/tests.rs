@@ -29,6 +29,7 @@ fn a_cleaning_tells_what_has_happened_to_the_drives() {
         (Some(Fault::LyingDrive), CleanupResult::Ok, &["overwrite", sanitize], true),
         (Some(Fault::BrokenDrive), CleanupResult::Error, &["", sanitize], false),
         (Some(Fault::WornDrive), CleanupResult::Error, &["overwrite", sanitize], false),
+        (Some(Fault::MuteDrive), CleanupResult::Error, &["", sanitize], false),
         (Some(Fault::HiddenDrive), CleanupResult::Ok, &[sanitize], false),
     ] {
         let directory = TempDir::new().unwrap();

@@ -36,7 +36,8 @@ use super::{
 /// Directory of the hosts' fake machines, beside the file with the controller's address.
 const MACHINES: &str = "fake-machines";
 /// These directories are beside it too. While one has a file with a host's name, that host has that fault.
-pub const FAULT_DIRECTORIES: [&str; 4] = ["failing-validation", "failing-wipe", "small-disk", "small-namespace"];
+pub const FAULT_DIRECTORIES: [&str; 5] =
+    ["failing-validation", "failing-wipe", "small-disk", "small-namespace", "mute-disk"];
 /// Time limit for a call to the controller.
 const CALL_TIMEOUT: Duration = Duration::from_secs(5);
 /// Interval at which a host looks whether its self-test has ended.
@@ -192,10 +193,15 @@ impl BootedHost<'_> {
 
     /// Returns the fault that a file asks for. A failure lasts only for its own work, so that the host comes as far as that.
     fn fault(&self, host: &HostSummary) -> Option<Fault> {
-        let [validation, wipe, small_disk, small_namespace] = FAULT_DIRECTORIES;
+        let [validation, wipe, small_disk, small_namespace, mute_disk] = FAULT_DIRECTORIES;
         let is_validated = host.purposes.iter().any(|purpose| purpose == "machine_validation");
         let failure = if is_validated { (validation, Fault::BrokenDrive) } else { (wipe, Fault::WornDrive) };
-        let faults = [failure, (small_disk, Fault::SmallDrive), (small_namespace, Fault::SmallNamespace)];
+        let faults = [
+            failure,
+            (small_disk, Fault::SmallDrive),
+            (small_namespace, Fault::SmallNamespace),
+            (mute_disk, Fault::MuteDrive),
+        ];
         let has_file = |directory| self.booted.controller_file.with_file_name(directory).join(&host.name).exists();
         faults.into_iter().find(|(directory, _)| has_file(*directory)).map(|(_, fault)| fault)
     }
