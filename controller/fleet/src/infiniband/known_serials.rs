@@ -4,6 +4,9 @@ use std::{mem, ops::Not};
 
 use serde::{Deserialize, Serialize};
 
+/// A host remembers no more adapters that it has had.
+const MAX_FORMER: usize = 16;
+
 /// The serial numbers of a host's adapters. The default lets the next reading set them.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
@@ -22,6 +25,9 @@ pub(super) struct AdapterSerials {
     /// An operator or an inventory has said that the host has these, whatever another host's BMC shows.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(super) vouched: Vec<String>,
+    /// The host had these until an operator's answer, the latest first. They may turn up in another host only later.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) former: Vec<String>,
 }
 
 impl AdapterSerials {
@@ -50,7 +56,9 @@ impl AdapterSerials {
 
     /// Makes the last reading the norm.
     pub(super) fn accept_reading(&mut self) {
-        self.known = without(&self.known, &mem::take(&mut self.lost));
+        self.known = without(&self.known, &self.lost);
+        self.former.splice(..0, mem::take(&mut self.lost));
+        self.former.truncate(MAX_FORMER);
         self.known.append(&mut self.new);
         self.known.sort();
     }
@@ -75,7 +83,10 @@ impl AdapterSerials {
     /// Takes an operator's word that the host has other adapters now. If the BMC has not shown that, its next reading counts.
     pub(super) fn accept_other_adapters(&mut self) {
         if self.new.is_empty() {
-            *self = Self::default();
+            // Any of them may be the one that has left.
+            self.lost.clone_from(&self.known);
+            self.vouched.clear();
+            self.accept_reading();
         } else {
             self.confirm();
         }

@@ -11,95 +11,132 @@
 //! An adapter that moves together with its cable looks unchanged on the fabric, and keeps its former host's key. That host's
 //! own BMC tells nothing of it while the host is off, or the BMC is dead.
 
-use std::collections::{BTreeSet, HashMap};
+use std::{
+    collections::{BTreeSet, HashMap},
+    slice,
+};
 
 use types::Timestamp;
 
 use super::{cabling::Cabling, place::Doubt, port::Port, ports::HostPorts};
 
-/// The adapters that seem to have moved between hosts, by their serial numbers.
-#[derive(Debug, Default)]
-pub struct MovedAdapters(HashMap<String, Move>);
+/// Some BMCs show the same text for every adapter, so a serial number that more hosts are known to have says nothing. Two can
+/// know a real one, if an operator has answered for its new host and not yet for its former one.
+const MAX_OWNERS: usize = 2;
 
-/// The names of the host that is known to have an adapter, and of the one that shows it.
-#[derive(Debug)]
-struct Move {
-    from: String,
-    to: String,
+/// The hosts of each serial number that is new in some host, or that a host in doubt is known to have.
+#[derive(Debug, Default)]
+pub struct MovedAdapters(HashMap<String, Holders>);
+
+/// The names of the hosts that have to do with one serial number.
+#[derive(Debug, Default)]
+struct Holders {
+    /// These are known to have it.
+    owners: BTreeSet<String>,
+    /// These were known to have it until an operator's answer.
+    former_owners: BTreeSet<String>,
+    /// The last readings of these show it.
+    shown_by: BTreeSet<String>,
+    /// It is new in these of them.
+    new_in: BTreeSet<String>,
 }
 
 impl MovedAdapters {
-    /// Compares all hosts of a site, which come with their names. Some BMCs show the same text for every adapter, so a serial
-    /// number that several hosts are known to have says nothing.
+    /// Compares all hosts of a site, which come with their names.
     pub fn among<'a>(hosts: impl Iterator<Item = (&'a str, &'a HostPorts)> + Clone) -> Self {
-        let mut shown_by = HashMap::new();
-        for (name, host) in hosts.clone() {
-            shown_by.extend(host.serials.new.iter().map(|serial| (serial, name)));
+        let mut all = HashMap::<String, Holders>::new();
+        for (_, host) in hosts.clone() {
+            let disputed = if host.has_doubt() { &host.serials.known[..] } else { &[] };
+            all.extend(host.serials.new.iter().chain(disputed).map(|serial| (serial.clone(), Holders::default())));
         }
-        if shown_by.is_empty() {
+        if all.is_empty() {
             return Self::default();
         }
-        let mut owners = HashMap::<&String, BTreeSet<&str>>::new();
         for (name, host) in hosts {
-            for serial in host.serials.known.iter().filter(|serial| shown_by.contains_key(serial)) {
-                owners.entry(serial).or_default().insert(name);
+            let serials = &host.serials;
+            for serial in serials.known.iter().chain(&serials.new).chain(&serials.former) {
+                let Some(holders) = all.get_mut(serial) else { continue };
+                let is_known = serials.known.contains(serial);
+                let is_new = serials.new.contains(serial);
+                let roles = [
+                    (is_known, &mut holders.owners),
+                    (serials.former.contains(serial), &mut holders.former_owners),
+                    (is_new || (is_known && !serials.lost.contains(serial)), &mut holders.shown_by),
+                    (is_new, &mut holders.new_in),
+                ];
+                for (_, names) in roles.into_iter().filter(|(has_role, _)| *has_role) {
+                    names.insert(name.to_owned());
+                }
             }
         }
-        let mut moves = HashMap::new();
-        for (serial, to) in shown_by {
-            if let [from] = Vec::from_iter(owners.remove(serial).unwrap_or_default())[..]
-                && from != to
-            {
-                moves.insert(serial.clone(), Move { from: from.to_owned(), to: to.to_owned() });
-            }
-        }
-        Self(moves)
+        all.retain(|_, holders| holders.owners.len() <= MAX_OWNERS);
+        Self(all)
     }
 
     /// Raises and ends the doubts of the host `name`, and lets it keep the new adapters that no other host misses.
     pub fn judge(&self, name: &str, host: &mut HostPorts, is_on: impl Fn() -> bool, cabling: &Cabling, now: Timestamp) {
-        let moved_away = self.moves_of(&host.serials.known, |one| one.from == name);
-        host.serials.vouched.retain(|vouched| moved_away.iter().any(|(serial, _)| *serial == vouched));
-        let mut missed = moved_away;
-        missed.retain(|(serial, _)| !host.serials.vouched.contains(serial));
-        if missed.is_empty() {
+        let mut missed = self.in_other_hosts(name, &host.serials.known, |holders| &holders.new_in);
+        host.serials.vouched.retain(|vouched| missed.iter().any(|(serial, _)| *serial == vouched));
+        if self.in_other_hosts(name, &host.serials.known, |holders| &holders.shown_by).is_empty() {
             host.end_doubts_of_returned_adapters();
         }
         // A loss that the host's own BMC shows with a replacement is judged by that reading.
-        missed.retain(|(serial, _)| !host.serials.replaced().contains(serial));
-        if let Some((serial, one)) = missed.first()
+        missed
+            .retain(|(serial, _)| !host.serials.vouched.contains(serial) && !host.serials.replaced().contains(serial));
+        if let Some(&(serial, other)) = missed.first()
             && !host.does_fabric_explain(missed.len(), is_on(), cabling)
         {
-            let doubt = Doubt::Moved { serial: (*serial).clone(), seen_in: one.to.clone() };
+            let doubt = Doubt::Moved { serial: serial.clone(), seen_in: other.clone() };
             host.serials.is_outdated |= host.doubt_shown_ports(&doubt, cabling, now);
         }
 
-        let received = self.moves_of(&host.serials.new, |one| one.to == name);
-        if let Some((serial, one)) = received.first() {
-            // The adapter may have changed places with one whose loss no BMC can show.
-            if !host.has_serials() && !host.does_fabric_explain(received.len(), is_on(), cabling) {
-                let doubt = Doubt::Received { received: (*serial).clone(), from: one.from.clone() };
-                host.doubt_shown_ports(&doubt, cabling, now);
+        let mut received = self.in_other_hosts(name, &host.serials.new, |holders| &holders.owners);
+        let is_missed_elsewhere = !received.is_empty();
+        if !is_missed_elsewhere {
+            received = self.in_other_hosts(name, &host.serials.new, |holders| &holders.former_owners);
+        }
+        // Such an adapter may have taken the place of one whose loss no BMC can show.
+        if let Some(&(serial, other)) = received.first()
+            && !host.has_serials()
+        {
+            if !host.does_fabric_explain(received.len(), is_on(), cabling) {
+                host.doubt_shown_ports(
+                    &Doubt::Received { received: serial.clone(), from: other.clone() },
+                    cabling,
+                    now,
+                );
             }
-        } else if !host.serials.new.is_empty() && host.serials.lost.is_empty() && !host.has_doubt() {
+        } else if !is_missed_elsewhere
+            && !host.serials.new.is_empty()
+            && host.serials.lost.is_empty()
+            && !host.has_doubt()
+        {
             host.serials.accept_reading();
         }
-        self.follow_further_moves(host);
+        self.follow_further_moves(name, host);
     }
 
-    /// Returns the wanted moves of these serial numbers.
-    fn moves_of(&self, serials: &[String], is_wanted: impl Fn(&Move) -> bool) -> Vec<(&String, &Move)> {
-        let moves = serials.iter().filter_map(|serial| self.0.get_key_value(serial));
-        moves.filter(|(_, one)| is_wanted(one)).collect()
+    /// Returns those of the serial numbers that have another host than `name` in a role, each with such a host.
+    fn in_other_hosts(
+        &self,
+        name: &str,
+        serials: &[String],
+        role: impl Fn(&Holders) -> &BTreeSet<String>,
+    ) -> Vec<(&String, &String)> {
+        let found = serials.iter().filter_map(|serial| self.0.get_key_value(serial));
+        found
+            .filter_map(|(serial, holders)| Some((serial, role(holders).iter().find(|other| *other != name)?)))
+            .collect()
     }
 
     /// Has each doubt name the host that shows its adapter now.
-    fn follow_further_moves(&self, host: &mut HostPorts) {
+    fn follow_further_moves(&self, name: &str, host: &mut HostPorts) {
         for port in &mut host.ports {
             if let Some(Doubt::Moved { serial, seen_in }) = &mut port.place.doubt
-                && let Some(one) = self.0.get(serial)
+                && let [(_, other)] =
+                    self.in_other_hosts(name, slice::from_ref(serial), |holders| &holders.shown_by)[..]
             {
-                seen_in.clone_from(&one.to);
+                seen_in.clone_from(other);
             }
         }
     }

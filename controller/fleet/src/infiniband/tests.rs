@@ -229,12 +229,13 @@ fn one_bmc_is_enough_to_take_both_keys_from_adapters_that_have_moved_with_their_
     assert!(!vouched.has_alert(1), "an operator's word always ends the doubt");
 }
 
-/// Returns which of its two ports the second of three hosts has in doubt, after the first one's BMC has shown `shown`.
+/// Returns which of its two ports the second of four hosts has in doubt, after the first one's BMC has shown `shown`.
 fn doubts_by_other_bmc(shown: &[&str], on_fabric: &[u64], is_on: bool) -> [bool; 2] {
-    let names = ["host-1", "host-2", "host-3"];
-    let mut hosts: [HostPorts; 3] = Default::default();
+    let names = ["host-1", "host-2", "host-3", "host-4"];
+    let mut hosts: [HostPorts; 4] = Default::default();
     let some = |serials: &[&str]| Vec::from_iter(serials.iter().map(|serial| Some((*serial).to_owned())));
-    for ((host, first), serials) in hosts.iter_mut().zip([1, 3, 5]).zip([["A", "B"], ["C", "none"], ["E", "none"]]) {
+    let known = [["A", "B"], ["C", "none"], ["E", "none"], ["G", "none"]];
+    for ((host, first), serials) in hosts.iter_mut().zip([1, 3, 5, 7]).zip(known) {
         let second = Port { slot: "0000:4c:00.0/1".into(), ..port(Guid::new(first + 1).unwrap()) };
         host.take_inventory(vec![port(Guid::new(first).unwrap()), second]);
         host.take_serials(&some(&serials));
@@ -313,7 +314,7 @@ fn a_swap_with_an_adapter_that_has_no_serial_takes_the_keys_of_both_hosts() {
     rack.hosts[0].take_inventory(vec![port(rack.adapters[0]), unnamed]);
     assert_eq!(alerts_after(&mut rack, 0, &["MT10"]), [false, false]);
     assert_eq!(alerts_after(&mut rack, 0, &["MT10", "MT11"]), [true, true]);
-    assert!(rack.hosts[0].mix_up().unwrap().contains("may be in host-2, whose adapter MT11"));
+    assert!(rack.hosts[0].mix_up().unwrap().contains("the adapter MT11 of host-2"));
     rack.hosts[0].confirm_adapters();
     assert_eq!(alerts_after(&mut rack, 0, &["MT10", "MT11"]), [false, true]);
 }
@@ -336,6 +337,83 @@ fn a_doubt_names_the_host_that_shows_the_adapter_now() {
         moved.judge(names[0], &mut hosts[0], || true, &cabling, Timestamp::default());
         assert!(hosts[0].mix_up().unwrap().contains(&format!("may be in {}", names[to])));
     }
+}
+
+/// Three hosts of two adapters each, whose GUIDs are 1 to 6. Every adapter stays on its own cable wherever it goes.
+struct Row([HostPorts; 3]);
+
+impl Row {
+    const NAMES: [&str; 3] = ["host-1", "host-2", "host-3"];
+    const SLOTS: [&str; 2] = [SLOT, "0000:4c:00.0/1"];
+
+    /// An empty text stands for an adapter without a serial number.
+    fn new(serials: [[&str; 2]; 3]) -> Self {
+        let mut row = Self(Default::default());
+        for (host, first) in row.0.iter_mut().zip([1, 3, 5]) {
+            let ports = Self::SLOTS.iter().zip(first..);
+            host.take_inventory(
+                ports.map(|(slot, guid)| Port { slot: (*slot).into(), ..port(Guid::new(guid).unwrap()) }).collect(),
+            );
+        }
+        for (at, serials) in serials.into_iter().enumerate() {
+            row.read(at, serials);
+        }
+        row
+    }
+
+    fn read(&mut self, at: usize, serials: [&str; 2]) {
+        self.0[at].take_serials(&serials.map(|serial| (!serial.is_empty()).then(|| serial.to_owned())));
+        self.survey();
+    }
+
+    fn survey(&mut self) {
+        survey_of(&mut self.0, &[(1, 1), (2, 2), (3, 3), (4, 4), (5, 5), (6, 6)]);
+    }
+
+    /// The operator names the GUID in the first slot of a host.
+    fn answer(&mut self, at: usize, guid: u64) {
+        let guid = Guid::new(guid).unwrap();
+        let former = self.0.iter().position(|host| host.has(guid)).unwrap();
+        let [own, other] = self.0.get_disjoint_mut([at, former]).unwrap();
+        own.put_in_slot(SLOT, guid, Self::NAMES[at], Some(other), Timestamp::default()).unwrap();
+        self.survey();
+    }
+
+    fn has_key(&self, at: usize, guid: u64) -> bool {
+        let is_trusted = |port: &Port| port.guid.number() == guid && port.is_own() && !port.place.is_in_doubt();
+        self.0[at].ports.iter().any(is_trusted)
+    }
+}
+
+#[test]
+fn an_accepted_adapter_that_moves_on_loses_its_key_although_its_first_host_has_no_answer() {
+    let mut row = Row::new([["A", "B"], ["C", "D"], ["E", "F"]]);
+    row.read(0, ["C", "B"]);
+    row.read(1, ["A", "D"]);
+    row.answer(1, 1);
+    assert!(row.has_key(1, 1));
+    row.read(2, ["A", "F"]);
+    assert!(!row.has_key(1, 1));
+}
+
+#[test]
+fn an_answer_for_one_of_two_moved_adapters_gives_the_other_no_key() {
+    let mut row = Row::new([["A", "B"], ["C", "D"], ["E", "F"]]);
+    row.read(1, ["A", "B"]);
+    row.answer(1, 1);
+    row.read(0, ["A", "B"]);
+    assert!(!row.has_key(0, 2));
+}
+
+#[test]
+fn an_adapter_that_an_answer_has_taken_from_its_host_still_raises_a_doubt_where_it_replaces_an_unnamed_one() {
+    let mut row = Row::new([["", "B"], ["C", "D"], ["E", "F"]]);
+    row.read(1, ["", "D"]);
+    row.read(2, ["C", "F"]);
+    row.answer(2, 3);
+    assert!(row.has_key(0, 1));
+    row.read(0, ["E", "B"]);
+    assert!(!row.has_key(0, 1));
 }
 
 #[test]
@@ -453,8 +531,13 @@ fn survey_of(hosts: &mut [HostPorts], pairs: &[(u64, u32)]) {
     let ports = hosts.iter().flat_map(|host| &host.ports).filter(|port| port.is_own()).map(reading).collect();
     let mut cabling =
         Cabling::of(&FabricStatus { cables: pairs.iter().map(cable).collect(), ports, ..Default::default() });
-    hosts.iter().enumerate().for_each(|(at, host)| cabling.learn(&format!("host-{}", at + 1), host));
-    hosts.iter_mut().for_each(|host| cabling.locate(host, Timestamp::default()));
+    let names = Vec::from_iter((1..=hosts.len()).map(|number| format!("host-{number}")));
+    names.iter().zip(&*hosts).for_each(|(name, host)| cabling.learn(name, host));
+    let moved = MovedAdapters::among(names.iter().map(String::as_str).zip(&*hosts));
+    for (name, host) in names.iter().zip(hosts) {
+        cabling.locate(host, Timestamp::default());
+        moved.judge(name, host, || true, &cabling, Timestamp::default());
+    }
 }
 
 #[test]
