@@ -178,7 +178,7 @@ groups:
     annotations:
       runbook_url: file:///usr/share/doc/site-controller/docs/alerts.md#hostsleak
       summary: "{{ $value }} hosts have a coolant leak"
-      description: "`sitectl host list --alert Leak` lists them."
+      description: "`sitectl host list --alert Leak --columns name,rack,tenant,alerts` lists them. One with only RackLeak is dry."
   - alert: HostsWithCriticalParts
     expr: site_controller_hosts_with_hardware_fault{class="critical"} > 0
     for: 10m

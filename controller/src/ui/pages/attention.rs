@@ -15,8 +15,8 @@ use crate::ui::{
     census::TroubledHost,
     expected::ExpectedCount,
     parts::{
-        ROWS, ago, filter_form, host_link, hosts, instance_link, message, next_page, next_row, rack_link, state_link,
-        table, tenant_link, trouble_badge,
+        ROWS, ago, badge, filter_form, host_link, hosts, instance_link, message, next_page, next_row, rack_link,
+        state_link, table, tenant_link, trouble_badge,
     },
     route::Filters,
     runbooks::runbook_link,
@@ -171,6 +171,7 @@ impl Attention {
                     ul.problems {
                         @for group in groups.iter().take(GROUPS_IN_BRIEF) {
                             li {
+                                @if group.hosts.iter().any(|host| host.is_in_emergency) { (badge("bad", "Urgent")) " " }
                                 (trouble_badge(group.trouble)) " " (message(&group.reason, 200)) ": "
                                 @for host in group.hosts.iter().take(EXAMPLES) { (host_link(&host.name)) " " }
                                 @if group.count > EXAMPLES as u64 { "and " (group.count - EXAMPLES as u64) " more" }

@@ -38,6 +38,9 @@ pub(super) struct ListedHost {
     power: Power,
     #[serde(skip)]
     is_planned: bool,
+    /// The filter names a classification of one of its alerts, and none of those alerts itself.
+    #[serde(skip)]
+    is_listed_by_class: bool,
 }
 
 /// The page has the keys `power` and `gpus` of its own.
@@ -87,6 +90,8 @@ pub(super) async fn load(sources: &PageSources, route: &Route) -> Result<List<Li
             gpus: host.gpus,
             power: Power::of(&record, sources.bmc_readings.last(&record.host.id).as_ref(), Timestamp::now()),
             is_planned: is_planned(&host, &record, &sources.packs.rules().of(&record)),
+            is_listed_by_class: !request.alert.is_empty()
+                && !host.alerts.iter().any(|alert| alert.eq_ignore_ascii_case(&request.alert)),
             host,
         });
     }
@@ -166,6 +171,9 @@ impl Row for ListedHost {
                 @if !host.interlock.is_empty() { (badge("bad", "Held")) " " }
                 @if is_in_emergency(host) { (badge("bad", "Urgent")) " " }
                 @for trouble in Trouble::all_of(host) { (trouble_badge(trouble)) " " }
+                @if self.is_listed_by_class {
+                    strong { "Has only related alerts: " (clipped(&host.alerts.join(", "), 200)) "." } " "
+                }
                 (message(&host.headline, 240))
             }
         }

@@ -103,7 +103,7 @@ impl View for DuringPause {
     }
 
     fn html(&self, now: Timestamp) -> Markup {
-        html! { p.notice.bad { "Note: " (self.notice) "." } (self.view.html(now)) }
+        html! { p.notice.bad { "Note: " (super::parts::message(&self.notice, 1_000)) "." } (self.view.html(now)) }
     }
 
     fn read_at(&self) -> Option<Timestamp> {

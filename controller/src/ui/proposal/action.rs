@@ -41,14 +41,20 @@ impl PowerOperation {
 }
 
 impl Action {
-    /// Returns the actions that fit a host now.
-    pub(in crate::ui) fn offered(record: &HostRecord, host: &HostSummary, steps: Vec<PassableStep>) -> Vec<Self> {
+    /// Returns the actions that fit a host now. If its page `has_read_off`, that outweighs the stored power, which a paused site
+    /// does not keep current.
+    pub(in crate::ui) fn offered(
+        record: &HostRecord,
+        host: &HostSummary,
+        has_read_off: bool,
+        steps: Vec<PassableStep>,
+    ) -> Vec<Self> {
         let is_kept_off = host.wanted_off_by == "operator";
         let mut actions = Vec::new();
         if !is_kept_off || host.power != "off" {
             actions.push(Self::Power(PowerOperation::Off));
         }
-        if is_kept_off || host.power != "on" {
+        if is_kept_off || host.power != "on" || has_read_off {
             actions.push(Self::Power(PowerOperation::On));
         } else {
             actions.push(Self::Power(PowerOperation::Cycle));
@@ -105,7 +111,7 @@ impl Action {
         match self {
             Self::Cordon => "No new tenant gets the host until an operator uncordons it. A present tenant keeps it.",
             Self::Uncordon => "The host's cordon ends, so that tenants can get it again.",
-            Self::Power(PowerOperation::On) => "The host is turned on.",
+            Self::Power(PowerOperation::On) => "This turns the host on.",
             Self::Power(PowerOperation::Off) => {
                 "The host's power is cut without a shutdown. It stays off until an operator turns it on."
             }

@@ -42,8 +42,13 @@ pub(super) fn suggestions(record: &HostRecord, host: &HostSummary, detail: &Host
     for order in &detail.work {
         all.push(Command::new("work show").argument(&order.id).html("Show the work order that it waits for"));
     }
+    if record.fenced_dpu().is_some() {
+        all.push(
+            of_host("instance adopt").html("Keep an instance that its fenced DPU serves, and that the site lacks"),
+        );
+    }
     for dpu in record.dpus.iter().filter(|dpu| record.numbers_of(&dpu.id).held.is_some()) {
-        let purpose = "Make a fenced DPU run this site's configuration, which disconnects its tenant";
+        let purpose = "Make a fenced DPU run this site's configuration, which disconnects and erases such an instance";
         all.push(Command::new("dpu accept").argument(&dpu.name).html(purpose));
     }
     all.extend(report_removals(record));

@@ -132,7 +132,8 @@ pub(super) async fn load(sources: &PageSources, name: &str, may_act: bool) -> Re
     };
     let mut offered = Vec::new();
     if may_act {
-        offered = Action::offered(&record, &summary, sources.site.ops().passable_steps(&record));
+        let has_read_off = !app::power::is_watched(&record) && read.as_ref().is_some_and(|read| read.power == "off");
+        offered = Action::offered(&record, &summary, has_read_off, sources.site.ops().passable_steps(&record));
     }
     Ok(HostPage {
         actions: offered,

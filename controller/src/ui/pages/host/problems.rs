@@ -52,7 +52,7 @@ impl Problems<'_> {
         html! {
             strong { "Quarantined." } " "
             @if !host.quarantine_waits_for.is_empty() {
-                "This is not in effect yet: it waits for " (host.quarantine_waits_for) ". "
+                "This is not in effect yet: it waits for " (message(&host.quarantine_waits_for, 500)) ". "
             } @else if host.quarantine_leaves_open.is_empty() {
                 "All traffic is blocked. "
             } @else {
