@@ -125,13 +125,20 @@ pub(crate) async fn run(command: DpuCommand, mut controller: Controller, format:
                 let answer = controller.forge.clear_managed_host_quarantine_state(request).await.map_err(failure)?;
                 match answer.into_inner().prior_quarantine_state {
                     Some(_) => match controller.readable_host(id.as_str()).await {
-                        Ok(_) if has_fenced_dpu(&mut controller, id.as_str()).await => format!(
-                            "{host} has a fenced DPU, which blocks its traffic until you adopt its instance or accept the \
+                        Ok(Some(now)) if now.quarantined && has_fenced_dpu(&mut controller, id.as_str()).await => {
+                            format!(
+                                "{host} has a fenced DPU, which blocks its traffic until you adopt its instance or accept the \
                              DPU. If the adoption keeps the quarantine, clear it again"
-                        ),
+                            )
+                        }
                         Ok(Some(now)) if now.quarantined => {
                             format!(
                                 "{host} may run a tenant's system, so it stays quarantined: `sitectl host show {host}` says until when"
+                            )
+                        }
+                        Ok(_) if has_fenced_dpu(&mut controller, id.as_str()).await => {
+                            format!(
+                                "the site no longer has a quarantine for {host}, whose fenced DPU keeps what it runs"
                             )
                         }
                         Ok(_) => format!("the DPUs of {host} permit its traffic again once they have applied it"),

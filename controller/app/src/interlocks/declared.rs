@@ -8,7 +8,8 @@ use super::{
     other_instance::{LOST_RELEASE, OTHER_INSTANCE},
     pass::OperatorPass,
     retirement::Retirement,
-    served::{RUNS_QUARANTINE, Served},
+    served::Served,
+    shown_quarantine::RUNS_QUARANTINE,
     tenancy::{RETURN, Tenancy},
     unknown_tenant::FENCED_QUARANTINE,
 };

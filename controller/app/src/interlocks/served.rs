@@ -11,22 +11,6 @@ use proto::{
 };
 use serde::{Deserialize, Serialize};
 
-/// A fenced DPU has reported that it runs a quarantine, which the database may lack.
-pub(crate) const RUNS_QUARANTINE: TypedFinding<bool> =
-    TypedFinding::declare(Stored::named("interlock.runs_quarantine"), Repair::READ_AGAIN, Times::None, End::Machine);
-
-/// Returns true if a host is quarantined, or a fenced DPU of it keeps a quarantine that the database has lost or ended. Lists
-/// and tenants are told this, while rules and operations go by the database.
-#[must_use]
-pub fn shows_quarantine(record: &HostRecord) -> bool {
-    let keeps_one = |dpu: &MachineId| {
-        let has_reported_one = || record.finding(dpu, RUNS_QUARANTINE.id()).is_some();
-        record.numbers_of(dpu).held.is_some()
-            && (has_reported_one() || Served::before_quarantine(record, dpu).is_some())
-    };
-    record.is_quarantined() || record.dpus.iter().any(|dpu| keeps_one(&dpu.id))
-}
-
 /// What a DPU says of its instance.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]

@@ -47,7 +47,8 @@ pub(super) fn host(record: &HostRecord, purposes: &Purposes) -> site::HostSummar
         dpus_ready: u32::try_from(ready).unwrap_or(u32::MAX),
         quarantined: app::shows_quarantine(record),
         quarantine_leaves_open: app::infiniband::quarantine_leaves_open(record),
-        quarantine_waits_for: app::fabric::quarantine_wait(record),
+        quarantine_waits_for: app::quarantine_wait_for_fenced(record)
+            .unwrap_or_else(|| app::fabric::quarantine_wait(record)),
         instance_type: record.host.instance_type.clone().unwrap_or_default(),
         rack: record.host.rack.clone().unwrap_or_default(),
         serial: record.host.serial().unwrap_or_default().to_owned(),

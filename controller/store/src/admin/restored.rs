@@ -53,6 +53,7 @@ impl Tx {
         self.drop_restored_requests(now).await?;
         self.end_installations_at_every_boot(now).await?;
         self.withdraw_restored_approvals().await?;
+        self.end_quarantines_for_fenced().await?;
         self.date_restored_reports(now).await?;
         let newest = self.hosts().await?.iter().map(|host| host.desired_network_version.micros()).max();
         self.put_site_note(NEWEST, &newest.unwrap_or_default().to_string()).await?;
@@ -62,10 +63,25 @@ impl Tx {
     }
 
     async fn remove_from_all_hosts(&mut self, finding: FindingId) -> Result<()> {
-        let query = sqlx::query("SELECT machine_id FROM findings WHERE name = $1").bind(finding.name());
-        for row in query.fetch_all(&mut *self.inner).await.map_err(failed("reading which hosts have a finding"))? {
-            let host: MachineId = Row(&row).parsed("machine_id")?;
+        for host in self.hosts_with_finding(finding).await? {
             self.remove_finding(&host, finding).await?;
+        }
+        Ok(())
+    }
+
+    async fn hosts_with_finding(&mut self, finding: FindingId) -> Result<Vec<MachineId>> {
+        let query = sqlx::query("SELECT machine_id FROM findings WHERE name = $1").bind(finding.name());
+        let rows = query.fetch_all(&mut *self.inner).await.map_err(failed("reading which hosts have a finding"))?;
+        rows.iter().map(|row| Row(row).parsed("machine_id")).collect()
+    }
+
+    /// A quarantine from an earlier recovery may have ended since the backup, so it must not reach a DPU that this restore fences.
+    /// It stays for a host whose earlier recovery is not over.
+    async fn end_quarantines_for_fenced(&mut self) -> Result<()> {
+        for host in self.hosts_with_finding(FindingId::FENCED_QUARANTINE).await? {
+            if self.host_record(&host).await?.fenced_dpu().is_none() {
+                self.remove_finding(&host, FindingId::FENCED_QUARANTINE).await?;
+            }
         }
         Ok(())
     }

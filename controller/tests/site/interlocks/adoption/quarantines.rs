@@ -167,6 +167,36 @@ async fn clearing_a_quarantine_promises_no_traffic_that_a_fenced_dpu_still_block
     let clear = "dpu quarantine host-1 --clear";
     assert!(desk.printed(clear).await.contains("its fenced DPU keeps any that it runs"));
     desk.succeed("dpu quarantine host-1 --yes").await;
+    config_of(&desk.controller, 1, 0).await;
     let answer = desk.printed(clear).await;
     assert!(answer.contains("blocks its traffic until you adopt its instance"), "{answer}");
+}
+
+#[tokio::test]
+async fn a_quarantine_that_only_the_backup_has_is_neither_applied_nor_said_to_block() {
+    for is_from_earlier_recovery in [false, true] {
+        let operator = Caller::new(Role::Operator, None);
+        let mut site = free_site(1).await;
+        let id = rent(&site, 1, &site.create_vpc().await).await;
+        if is_from_earlier_recovery {
+            site = Backup::of(&site).await.restore_and_hear(site, 1).await;
+        }
+        site.app.operations().set_quarantine(&operator, &host(1), None).await.unwrap();
+        if is_from_earlier_recovery {
+            resume(&site, true).await;
+        }
+        let backup = Backup::of(&site).await;
+        site.app.operations().clear_quarantine(&operator, &host(1)).await.unwrap();
+        let site = backup.restore_and_hear(site, 1).await;
+
+        site.config(&dpu(1, 0)).await.unwrap_err();
+        let details = site.instance(&id).await.status.unwrap().tenant.unwrap().state_details;
+        assert!(!details.contains("quarantined"), "{details}");
+        resume(&site, true).await;
+        let desk = Desk::serving(site).await;
+        let shown = desk.printed("host show host-1").await;
+        assert!(shown.contains("not in effect yet: it waits for `sitectl dpu quarantine host-1`"), "{shown}");
+        let answer = desk.printed("dpu quarantine host-1 --clear").await;
+        assert!(answer.ends_with("whose fenced DPU keeps what it runs"), "{answer}");
+    }
 }
