@@ -1,6 +1,6 @@
 //! Stores which serial numbers a host's adapters are expected to have, and how its BMC's last reading differs from that.
 
-use std::{mem, ops::Not};
+use std::{collections::BTreeSet, mem, ops::Not};
 
 use serde::{Deserialize, Serialize};
 
@@ -25,14 +25,24 @@ pub(super) struct AdapterSerials {
     /// An operator or an inventory has said that the host has these, whatever another host's BMC shows.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(super) vouched: Vec<String>,
-    /// The host had these until an operator's answer, the latest first. They may turn up in another host only later.
+    /// The host has had these since its last inventory, the latest first. They may turn up in another host only later.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(super) former: Vec<String>,
+    /// An operator has named another adapter for one of its slots since that inventory.
+    #[serde(skip_serializing_if = "Not::not")]
+    pub(super) is_repaired: bool,
+    /// The fabric had shown for these of those adapters, by their PCI addresses, that the former one is gone.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub(super) named: BTreeSet<String>,
+    /// These of the known ones have come since that inventory.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) gained: Vec<String>,
 }
 
 impl AdapterSerials {
+    /// Returns true if no serial number has been read since the last inventory that showed a change.
     pub(super) fn is_empty(&self) -> bool {
-        self.known.is_empty()
+        self.known.is_empty() && self.former.is_empty()
     }
 
     /// Stores how a reading differs from the known serial numbers.
@@ -43,33 +53,58 @@ impl AdapterSerials {
         self.vouched.retain(|serial| shown.contains(serial));
     }
 
+    /// Returns true if the known serial numbers are surely those of the listed ports, so that the BMC can end a doubt. After an
+    /// answer they can lack the named adapter's, or have that of another slot's foreign adapter.
+    pub(super) fn can_witness(&self) -> bool {
+        !self.is_repaired && self.former.is_empty()
+    }
+
     /// Returns true if the last reading has all known serial numbers, and no other.
     pub(super) fn is_unchanged(&self) -> bool {
         self.lost.is_empty() && self.new.is_empty()
     }
 
-    /// Returns the lost serial numbers that have a replacement. Only those count, because a BMC can leave an adapter out while
-    /// its host starts.
+    /// Returns the lost serial numbers that have a replacement, unless an operator has named as many. Only those count,
+    /// because a BMC can leave an adapter out while its host starts.
     pub(super) fn replaced(&self) -> &[String] {
-        &self.lost[..self.lost.len().min(self.new.len())]
+        if self.shows_named_replacements() { &[] } else { &self.lost[..self.lost.len().min(self.new.len())] }
+    }
+
+    /// Returns true if the last reading has caught up with an operator, who has named the replacements before it showed them.
+    pub(super) fn shows_named_replacements(&self) -> bool {
+        let awaited = self.named.len().saturating_sub(self.former.len().max(self.gained.len()));
+        (1..=awaited).contains(&self.lost.len()) && self.lost.len() == self.new.len()
     }
 
     /// Makes the last reading the norm.
     pub(super) fn accept_reading(&mut self) {
-        self.known = without(&self.known, &self.lost);
-        self.former.splice(..0, mem::take(&mut self.lost));
-        self.former.truncate(MAX_FORMER);
+        self.give_up(&self.lost.clone());
+        self.gained.retain(|serial| self.known.contains(serial));
+        self.gained.extend_from_slice(&self.new);
         self.known.append(&mut self.new);
         self.known.sort();
     }
 
-    /// Keeps the known serial numbers only if neither the inventory nor the BMC shows a change. The BMC's last reading can be
+    /// Stops expecting the lost serial numbers that another host shows, in which an operator has placed an adapter of this one.
+    /// Such an adapter is then new here if it comes back.
+    pub(super) fn pass_on_to(&mut self, other: &Self) {
+        let is_there = |serial: &&String| other.new.contains(serial) || other.known.contains(serial);
+        self.give_up(&Vec::from_iter(self.lost.iter().filter(is_there).cloned()));
+    }
+
+    fn give_up(&mut self, serials: &[String]) {
+        self.known = without(&self.known, serials);
+        self.lost = without(&self.lost, serials);
+        self.former.splice(..0, serials.iter().cloned());
+        self.former.truncate(MAX_FORMER);
+    }
+
+    /// Keeps the known serial numbers only if nothing shows that adapters have changed. The BMC's last reading can be
     /// from before the host's boot, so otherwise its next one counts.
     pub(super) fn follow_inventory(&mut self, has_same_guids: bool) {
-        if has_same_guids && self.new.is_empty() {
-            self.vouched.clone_from(&self.known);
-        } else {
-            *self = Self::default();
+        let before = mem::take(self);
+        if has_same_guids && before.new.is_empty() && !before.is_repaired {
+            *self = Self { vouched: before.known.clone(), former: Vec::new(), gained: Vec::new(), ..before };
         }
     }
 
@@ -78,18 +113,6 @@ impl AdapterSerials {
     pub(super) fn confirm(&mut self) {
         self.accept_reading();
         self.vouched.clone_from(&self.known);
-    }
-
-    /// Takes an operator's word that the host has other adapters now. If the BMC has not shown that, its next reading counts.
-    pub(super) fn accept_other_adapters(&mut self) {
-        if self.new.is_empty() {
-            // Any of them may be the one that has left.
-            self.lost.clone_from(&self.known);
-            self.vouched.clear();
-            self.accept_reading();
-        } else {
-            self.confirm();
-        }
     }
 }
 

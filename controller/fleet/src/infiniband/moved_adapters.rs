@@ -24,7 +24,7 @@ use super::{cabling::Cabling, place::Doubt, port::Port, ports::HostPorts};
 /// know a real one, if an operator has answered for its new host and not yet for its former one.
 const MAX_OWNERS: usize = 2;
 
-/// The hosts of each serial number that is new in some host, or that a host in doubt is known to have.
+/// The hosts of each serial number that is new or lost in some host, or that a host in doubt is known to have.
 #[derive(Debug, Default)]
 pub struct MovedAdapters(HashMap<String, Holders>);
 
@@ -46,7 +46,7 @@ impl MovedAdapters {
     pub fn among<'a>(hosts: impl Iterator<Item = (&'a str, &'a HostPorts)> + Clone) -> Self {
         let mut all = HashMap::<String, Holders>::new();
         for (_, host) in hosts.clone() {
-            let disputed = if host.has_doubt() { &host.serials.known[..] } else { &[] };
+            let disputed = if host.has_doubt() { &host.serials.known } else { &host.serials.lost };
             all.extend(host.serials.new.iter().chain(disputed).map(|serial| (serial.clone(), Holders::default())));
         }
         if all.is_empty() {
@@ -76,13 +76,14 @@ impl MovedAdapters {
     /// Raises and ends the doubts of the host `name`, and lets it keep the new adapters that no other host misses.
     pub fn judge(&self, name: &str, host: &mut HostPorts, is_on: impl Fn() -> bool, cabling: &Cabling, now: Timestamp) {
         let mut missed = self.in_other_hosts(name, &host.serials.known, |holders| &holders.new_in);
+        // The other host may still be known to have an adapter that has returned to it.
+        let lost = self.in_other_hosts(name, &host.serials.lost, |holders| &holders.shown_by);
+        missed.extend(Vec::from_iter(lost.into_iter().filter(|one| missed.iter().all(|other| other.0 != one.0))));
         host.serials.vouched.retain(|vouched| missed.iter().any(|(serial, _)| *serial == vouched));
         if self.in_other_hosts(name, &host.serials.known, |holders| &holders.shown_by).is_empty() {
             host.end_doubts_of_returned_adapters();
         }
-        // A loss that the host's own BMC shows with a replacement is judged by that reading.
-        missed
-            .retain(|(serial, _)| !host.serials.vouched.contains(serial) && !host.serials.replaced().contains(serial));
+        missed.retain(|(serial, _)| !host.serials.vouched.contains(serial));
         if let Some(&(serial, other)) = missed.first()
             && !host.does_fabric_explain(missed.len(), is_on(), cabling)
         {
@@ -111,6 +112,9 @@ impl MovedAdapters {
             && host.serials.lost.is_empty()
             && !host.has_doubt()
         {
+            host.serials.accept_reading();
+        }
+        if host.serials.shows_named_replacements() {
             host.serials.accept_reading();
         }
         self.follow_further_moves(name, host);
@@ -147,8 +151,8 @@ impl HostPorts {
     /// `is_on`.
     fn does_fabric_explain(&self, adapters: usize, is_on: bool, cabling: &Cabling) -> bool {
         let has_left = |port: &Port| {
-            let is_missing = is_on && port.was_linked() && !cabling.shows(port);
-            is_missing || !port.is_own() || matches!(port.place.doubt, Some(Doubt::Cable { .. }))
+            let is_missing = is_on && port.is_own() && port.was_linked() && !cabling.shows(port);
+            is_missing || self.is_seen_in_other_host(port)
         };
         self.adapters_where(has_left).len() >= adapters
     }
@@ -166,10 +170,10 @@ impl HostPorts {
         is_news
     }
 
-    /// Ends the doubts whose adapter the host's own BMC has shown again. An operator's word on another port may have made a
-    /// reading the norm that lacks the adapter, so it is not enough that nothing is lost.
+    /// Ends the doubts whose adapter the host's own BMC has shown again.
     fn end_doubts_of_returned_adapters(&mut self) {
-        if self.serials.is_outdated || !self.serials.lost.is_empty() || !self.has_doubt() {
+        if !self.serials.can_witness() || self.serials.is_outdated || !self.serials.lost.is_empty() || !self.has_doubt()
+        {
             return;
         }
         // Where the fabric has shown a change too, only a serial number for each adapter outweighs that.

@@ -142,14 +142,44 @@ impl HostPorts {
             }
             return Ok(said);
         }
+        let old = self.make_way(old, guid)?;
         let mut cable = self.cable_of(guid);
         let mut keys = BTreeSet::new();
         if let Some(former_host) = former_host {
             cable = former_host.cable_of(guid).or(cable);
             keys = former_host.give_up(guid, name, now);
+            former_host.serials.pass_on_to(&self.serials);
             former_host.exchange_cable(guid, cable, &old);
         }
+        self.note_replacement(&old, guid);
         Ok(self.replace(slot, guid, cable, keys, now))
+    }
+
+    /// Returns the port that `guid` replaces in the slot of `old`. Another slot can still list `guid` as given to another host,
+    /// and must not be left without a port, since it could then not be named any more.
+    fn make_way(&mut self, old: Port, guid: Guid) -> Result<Port, WrongSlot> {
+        let Some(listed) = self.ports.iter().find(|port| port.guid == guid && !port.is_gone && port.slot != old.slot)
+        else {
+            return Ok(old);
+        };
+        if old.is_own() {
+            return Err(WrongSlot::Other(listed.slot.clone()));
+        }
+        let (other_slot, listed) = (listed.slot.clone(), Port { slot: old.slot.clone(), ..listed.clone() });
+        for port in self.ports.iter_mut().filter(|port| !port.is_gone) {
+            if port.guid == guid {
+                port.slot.clone_from(&old.slot);
+            } else if port.guid == old.guid {
+                port.slot.clone_from(&other_slot);
+            }
+        }
+        Ok(listed)
+    }
+
+    /// Returns true if a slot of the host lists this GUID, even as another host's.
+    #[must_use]
+    pub fn lists(&self, guid: Guid) -> bool {
+        self.ports.iter().any(|port| port.guid == guid && !port.is_gone)
     }
 
     /// Returns true if the host has this GUID, and nothing suggests that its adapter has left. A link that is down does not.
@@ -211,9 +241,7 @@ impl HostPorts {
         for former in self.ports.extract_if(.., |port| port.guid == guid) {
             new.surplus.extend(former.keys());
         }
-        let adapter = new.adapter().to_owned();
         self.ports.push(new);
-        self.explain_replacement(&adapter);
         self.drop_gone();
         self.sort();
         Some(format!("{guid} is the port in {slot}{replaced}"))

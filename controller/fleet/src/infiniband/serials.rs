@@ -5,9 +5,11 @@
 
 use std::collections::BTreeSet;
 
+use types::infiniband::Guid;
+
 use super::{
     place::{Doubt, Place},
-    port::Port,
+    port::{Link, Port},
     ports::HostPorts,
 };
 
@@ -39,7 +41,8 @@ impl HostPorts {
             return;
         }
         self.serials.take_reading(&shown);
-        if self.has_serials() && self.serials.is_unchanged() && shown.len() == reading.len() {
+        let is_complete = self.has_serials() && shown.len() == reading.len();
+        if is_complete && self.serials.is_unchanged() && self.serials.can_witness() {
             let places = self.ports.iter_mut().map(|port| &mut port.place);
             places.filter(|place| !place.is_doubted_by_bmc()).for_each(Place::witness);
         }
@@ -49,19 +52,22 @@ impl HostPorts {
         self.ports.iter().any(|port| port.place.is_in_doubt())
     }
 
-    /// Takes an operator's word that this adapter is new. If the BMC has lost only one of a complete list, the others are the
-    /// known ones, so its doubt about them ends.
-    pub(super) fn explain_replacement(&mut self, adapter: &str) {
-        if let [lost] = self.serials.replaced()
-            && self.has_serials()
-        {
-            for place in self.ports.iter_mut().filter(|port| port.adapter() != adapter).map(|port| &mut port.place) {
-                if place.doubted_serial() == Some(lost) && !place.has_stranger() {
-                    place.witness();
-                }
-            }
+    /// Takes an operator's word that the adapter with `guid` has replaced that of the port `old`. The other ports stay in any doubt: the BMC does not
+    /// say which adapter has left, and the rest may have changed slots.
+    pub(super) fn note_replacement(&mut self, old: &Port, guid: Guid) {
+        // Only then is it sure that the serial number which the BMC will lose is this adapter's.
+        let is_seen_gone = !old.is_own()
+            || old.place.has_stranger()
+            || matches!(old.place.doubt, Some(Doubt::Cable { .. }))
+            || matches!(old.link, Link::Down | Link::Absent);
+        self.serials.is_repaired = self.has_any_serial();
+        // The BMC may never have shown that an adapter which is back was away.
+        if is_seen_gone && old.guid != guid && self.has_serials() {
+            self.serials.named.insert(old.adapter().to_owned());
         }
-        self.serials.accept_other_adapters();
+        if !self.serials.new.is_empty() {
+            self.serials.accept_reading();
+        }
     }
 
     /// Puts all ports in doubt if the BMC has lost more adapters than the fabric accounts for. So an ordinary replacement,
@@ -69,15 +75,20 @@ impl HostPorts {
     pub(super) fn doubt_replaced_adapters(&mut self, is_on_fabric: impl Fn(&Port) -> bool) {
         let Some(replaced) = self.serials.replaced().first() else { return };
         let linked = self.adapters_where(Port::was_linked);
-        let seemingly_in_place = self.adapters_where(|port| {
-            port.is_own() && is_on_fabric(port) && !matches!(port.place.doubt, Some(Doubt::Cable { .. }))
-        });
-        if linked.difference(&seemingly_in_place).count() >= self.serials.replaced().len() {
+        let seemingly_in_place =
+            self.adapters_where(|port| port.is_own() && is_on_fabric(port) && !self.is_seen_in_other_host(port));
+        if linked.difference(&seemingly_in_place).count() >= self.serials.lost.len() {
             return;
         }
         for port in self.ports.iter_mut().filter(|port| port.is_own()) {
             port.place.doubt.get_or_insert_with(|| Doubt::Serial { replaced: replaced.clone() });
         }
+    }
+
+    /// Returns true if a port's cable accounts for a serial number that has left the host. After a repair it does not, since a
+    /// named adapter may have come with a cable that is still taken for another host's.
+    pub(super) fn is_seen_in_other_host(&self, port: &Port) -> bool {
+        !self.serials.is_repaired && matches!(port.place.doubt, Some(Doubt::Cable { .. }))
     }
 
     /// Returns the adapters that have such a port.

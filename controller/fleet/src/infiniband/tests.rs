@@ -1,5 +1,7 @@
 //! A technician swaps the adapters and cables of two hosts in every order, between surveys, inventories and answers.
 
+mod moves;
+
 use proto::fabric::{CableReading, FabricStatus, PortReading};
 use types::{Timestamp, infiniband::Guid};
 
@@ -339,83 +341,6 @@ fn a_doubt_names_the_host_that_shows_the_adapter_now() {
     }
 }
 
-/// Three hosts of two adapters each, whose GUIDs are 1 to 6. Every adapter stays on its own cable wherever it goes.
-struct Row([HostPorts; 3]);
-
-impl Row {
-    const NAMES: [&str; 3] = ["host-1", "host-2", "host-3"];
-    const SLOTS: [&str; 2] = [SLOT, "0000:4c:00.0/1"];
-
-    /// An empty text stands for an adapter without a serial number.
-    fn new(serials: [[&str; 2]; 3]) -> Self {
-        let mut row = Self(Default::default());
-        for (host, first) in row.0.iter_mut().zip([1, 3, 5]) {
-            let ports = Self::SLOTS.iter().zip(first..);
-            host.take_inventory(
-                ports.map(|(slot, guid)| Port { slot: (*slot).into(), ..port(Guid::new(guid).unwrap()) }).collect(),
-            );
-        }
-        for (at, serials) in serials.into_iter().enumerate() {
-            row.read(at, serials);
-        }
-        row
-    }
-
-    fn read(&mut self, at: usize, serials: [&str; 2]) {
-        self.0[at].take_serials(&serials.map(|serial| (!serial.is_empty()).then(|| serial.to_owned())));
-        self.survey();
-    }
-
-    fn survey(&mut self) {
-        survey_of(&mut self.0, &[(1, 1), (2, 2), (3, 3), (4, 4), (5, 5), (6, 6)]);
-    }
-
-    /// The operator names the GUID in the first slot of a host.
-    fn answer(&mut self, at: usize, guid: u64) {
-        let guid = Guid::new(guid).unwrap();
-        let former = self.0.iter().position(|host| host.has(guid)).unwrap();
-        let [own, other] = self.0.get_disjoint_mut([at, former]).unwrap();
-        own.put_in_slot(SLOT, guid, Self::NAMES[at], Some(other), Timestamp::default()).unwrap();
-        self.survey();
-    }
-
-    fn has_key(&self, at: usize, guid: u64) -> bool {
-        let is_trusted = |port: &Port| port.guid.number() == guid && port.is_own() && !port.place.is_in_doubt();
-        self.0[at].ports.iter().any(is_trusted)
-    }
-}
-
-#[test]
-fn an_accepted_adapter_that_moves_on_loses_its_key_although_its_first_host_has_no_answer() {
-    let mut row = Row::new([["A", "B"], ["C", "D"], ["E", "F"]]);
-    row.read(0, ["C", "B"]);
-    row.read(1, ["A", "D"]);
-    row.answer(1, 1);
-    assert!(row.has_key(1, 1));
-    row.read(2, ["A", "F"]);
-    assert!(!row.has_key(1, 1));
-}
-
-#[test]
-fn an_answer_for_one_of_two_moved_adapters_gives_the_other_no_key() {
-    let mut row = Row::new([["A", "B"], ["C", "D"], ["E", "F"]]);
-    row.read(1, ["A", "B"]);
-    row.answer(1, 1);
-    row.read(0, ["A", "B"]);
-    assert!(!row.has_key(0, 2));
-}
-
-#[test]
-fn an_adapter_that_an_answer_has_taken_from_its_host_still_raises_a_doubt_where_it_replaces_an_unnamed_one() {
-    let mut row = Row::new([["", "B"], ["C", "D"], ["E", "F"]]);
-    row.read(1, ["", "D"]);
-    row.read(2, ["C", "F"]);
-    row.answer(2, 3);
-    assert!(row.has_key(0, 1));
-    row.read(0, ["E", "B"]);
-    assert!(!row.has_key(0, 1));
-}
-
 #[test]
 fn a_text_that_two_hosts_show_for_a_further_adapter_cuts_neither_off() {
     let mut rack = rack_with_known_serials();
@@ -469,20 +394,21 @@ fn a_replacement_whose_old_guid_has_left_cuts_no_other_port_off() {
 }
 
 #[test]
-fn naming_one_port_ends_the_doubt_of_another_only_if_it_explains_the_new_serial() {
+fn naming_one_port_ends_no_doubt_of_another() {
     let [first, second, new] = [0xa, 0xb, 0xc].map(|number| Guid::new(number).unwrap());
-    for (named, is_second_in_doubt) in [(first, true), (new, false)] {
-        let mut host = HostPorts::default();
-        host.take_inventory(vec![port(first), Port { slot: "0000:4c:00.0/1".into(), ..port(second) }]);
-        let show = |host: &mut HostPorts, serials: [&str; 2]| {
-            host.take_serials(&serials.map(|serial| Some(serial.to_owned())));
-            host.doubt_replaced_adapters(|_| true);
+    for named in [first, new] {
+        let mut hosts = [HostPorts::default()];
+        hosts[0].take_inventory(vec![port(first), Port { slot: "0000:4c:00.0/1".into(), ..port(second) }]);
+        let show = |hosts: &mut [HostPorts; 1], serials: [&str; 2]| {
+            hosts[0].take_serials(&serials.map(|serial| Some(serial.to_owned())));
+            survey_of(hosts, &[(0xa, 1), (0xb, 2)]);
         };
-        show(&mut host, ["MT1", "MT2"]);
-        show(&mut host, ["MT1", "MT9"]);
-        host.put_in_slot(SLOT, named, "host-1", None, Timestamp::default()).unwrap();
-        show(&mut host, ["MT1", "MT9"]);
-        assert_eq!([host.has_in_place(named), host.has_in_place(second)], [true, !is_second_in_doubt]);
+        show(&mut hosts, ["MT1", "MT2"]);
+        show(&mut hosts, ["MT1", "MT9"]);
+        hosts[0].put_in_slot(SLOT, named, "host-1", None, Timestamp::default()).unwrap();
+        show(&mut hosts, ["MT1", "MT9"]);
+        let is_in_doubt = |guid| hosts[0].ports.iter().any(|port| port.guid == guid && port.place.is_in_doubt());
+        assert_eq!([named, second].map(is_in_doubt), [false, true]);
     }
 }
 

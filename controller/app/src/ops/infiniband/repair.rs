@@ -32,7 +32,7 @@ pub(in crate::ops) async fn accept_ports(
             accepted = after.exchange_slots(ports);
             let mut ports = ports.clone();
             // A GUID can go into its slot only once another one has displaced it from a wrong slot.
-            ports.sort_by_key(|(_, guid)| after.has(*guid));
+            ports.sort_by_key(|(_, guid)| after.lists(*guid));
             ports
         }
     };

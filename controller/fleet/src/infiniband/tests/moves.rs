@@ -1,0 +1,248 @@
+//! Adapters move between three hosts together with their cables, so that only the BMCs can show it. Readings and an operator's
+//! true answers come in any order.
+
+use types::{Timestamp, infiniband::Guid};
+
+use super::{
+    super::{HostPorts, Port},
+    port, survey_of,
+};
+use Step::{Name, NameAll, Read, Swap};
+
+const NAMES: [&str; 3] = ["host-1", "host-2", "host-3"];
+const SLOTS: [&str; 2] = ["0000:3b:00.0/1", "0000:4c:00.0/1"];
+/// The slots of all hosts are numbered, so that host `n` has `2 * n` and `2 * n + 1`.
+const ALL_SLOTS: usize = 6;
+/// So many take a few seconds. Raise this to 15,000 to try a change of the design.
+const WALKS: u64 = 500;
+
+#[derive(Debug, Clone, Copy)]
+enum Step {
+    /// The adapters in these slots change places.
+    Swap(usize, usize),
+    /// This host's BMC is read.
+    Read(usize),
+    /// The operator names the adapter in this slot.
+    Name(usize),
+    /// The operator names all adapters of this host in one command, which they may have changed slots in.
+    NameAll(usize),
+}
+
+/// What the site knows of the hosts, and what is really in them.
+#[derive(Debug, Clone)]
+struct Row {
+    hosts: [HostPorts; 3],
+    /// These GUIDs are in the slots.
+    adapters: [u64; ALL_SLOTS],
+    /// They were in the slots when each host's BMC was last read.
+    read: [u64; ALL_SLOTS],
+    /// The adapter with this GUID shows no serial number.
+    unnamed: Option<u64>,
+}
+
+impl Row {
+    fn new(unnamed: Option<u64>) -> Self {
+        let adapters = [1, 2, 3, 4, 5, 6];
+        let mut row = Self { hosts: Default::default(), adapters, read: adapters, unnamed };
+        for (host, guids) in row.hosts.iter_mut().zip(adapters.chunks(2)) {
+            let ports = SLOTS.iter().zip(guids);
+            host.take_inventory(
+                ports.map(|(slot, guid)| Port { slot: (*slot).into(), ..port(Guid::new(*guid).unwrap()) }).collect(),
+            );
+        }
+        row.after(&[Read(0), Read(1), Read(2)])
+    }
+
+    fn after(mut self, steps: &[Step]) -> Self {
+        for step in steps {
+            match *step {
+                Swap(one, other) => self.adapters.swap(one, other),
+                Read(host) => self.read(host),
+                Name(slot) => self.name(slot),
+                NameAll(host) => self.name_all(host),
+            }
+            // The second survey is that of the driver's next pass.
+            for _ in 0..2 {
+                survey_of(&mut self.hosts, &[(1, 1), (2, 2), (3, 3), (4, 4), (5, 5), (6, 6)]);
+            }
+        }
+        self
+    }
+
+    fn read(&mut self, host: usize) {
+        let slots = [2 * host, 2 * host + 1];
+        let serial = |guid| (Some(guid) != self.unnamed).then(|| format!("MT{guid}"));
+        self.hosts[host].take_serials(&slots.map(|slot| serial(self.adapters[slot])));
+        for slot in slots {
+            self.read[slot] = self.adapters[slot];
+        }
+    }
+
+    fn name(&mut self, slot: usize) {
+        let (at, guid) = (slot / 2, Guid::new(self.adapters[slot]).unwrap());
+        let former = (0..3).find(|other| *other != at && self.hosts[*other].has(guid));
+        let mut former_host = former.map(|other| self.hosts[other].clone());
+        // An adapter that is listed in the host's other slot is refused, and nothing changes.
+        let named =
+            self.hosts[at].put_in_slot(SLOTS[slot % 2], guid, NAMES[at], former_host.as_mut(), Timestamp::default());
+        if let (Ok(_), Some((other, changed))) = (named, former.zip(former_host)) {
+            self.hosts[other] = changed;
+        }
+    }
+
+    fn name_all(&mut self, host: usize) {
+        let mut slots = [2 * host, 2 * host + 1];
+        let guid_in = |slot: usize| Guid::new(self.adapters[slot]).unwrap();
+        self.hosts[host].exchange_slots(&slots.map(|slot| (SLOTS[slot % 2].to_owned(), guid_in(slot))));
+        slots.sort_by_key(|slot| self.hosts[host].lists(guid_in(*slot)));
+        slots.into_iter().for_each(|slot| self.name(slot));
+    }
+
+    /// Returns the host whose key the adapter in a slot gets.
+    fn key_of(&self, slot: usize) -> Option<usize> {
+        let is_trusted =
+            |port: &Port| port.guid.number() == self.adapters[slot] && port.is_own() && !port.place.is_in_doubt();
+        self.hosts.iter().position(|host| host.ports.iter().any(is_trusted))
+    }
+
+    fn has_key_of_other_host(&self, slot: usize) -> bool {
+        self.key_of(slot).is_some_and(|host| host != slot / 2)
+    }
+
+    fn is_read(&self, host: usize) -> bool {
+        self.adapters[2 * host..][..2] == self.read[2 * host..][..2]
+    }
+}
+
+/// Draws the same steps in every run.
+struct Dice(u64);
+
+impl Dice {
+    fn below(&mut self, limit: usize) -> usize {
+        self.0 = self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
+        usize::try_from(self.0 >> 33).unwrap() % limit
+    }
+}
+
+fn random_steps(seed: u64) -> Vec<Step> {
+    let mut dice = Dice(seed);
+    let mut step = || {
+        let (slot, other) = (dice.below(ALL_SLOTS), dice.below(ALL_SLOTS));
+        match dice.below(5) {
+            0 | 1 if slot / 2 != other / 2 => Swap(slot, other),
+            2 => Name(slot),
+            3 => NameAll(slot / 2),
+            _ => Read(slot / 2),
+        }
+    };
+    (0..12).map(|_| step()).collect()
+}
+
+/// Says what is wrong once all BMCs are read after these steps, or once the operator has then named every adapter.
+///
+/// The manual excepts an adapter without a serial number, and one that is moved, accepted and moved again between two readings. So a swap is left out while one
+/// of its hosts has got an answer that no reading has caught up with.
+fn fault_after(steps: &[Step], unnamed: Option<u64>) -> Option<String> {
+    let mut row = Row::new(unnamed);
+    let mut has_early_answer = [false; 3];
+    for step in steps {
+        match *step {
+            Swap(one, other) if has_early_answer[one / 2] || has_early_answer[other / 2] => continue,
+            Swap(..) => {}
+            Read(host) => has_early_answer[host] = false,
+            Name(slot) => has_early_answer[slot / 2] |= !row.is_read(slot / 2),
+            NameAll(host) => has_early_answer[host] |= !row.is_read(host),
+        }
+        row = row.after(&[*step]);
+    }
+    row = row.after(&[0, 1, 2].map(Read));
+    if let Some(slot) =
+        (0..ALL_SLOTS).find(|slot| row.has_key_of_other_host(*slot) && Some(row.adapters[*slot]) != unnamed)
+    {
+        return Some(format!("slot {slot} has another host's key"));
+    }
+    // An answer for one host can put a port of another in doubt, which takes a second round.
+    row = row.after(&[0, 1, 2, 0, 1, 2].map(NameAll));
+    let slot = (0..ALL_SLOTS).find(|slot| row.key_of(*slot) != Some(slot / 2))?;
+    Some(format!("slot {slot} lacks its key after all answers"))
+}
+
+/// Leaves out each step that a fault does not need.
+fn shortened(mut steps: Vec<Step>, unnamed: Option<u64>) -> Vec<Step> {
+    for place in (0..steps.len()).rev() {
+        let step = steps.remove(place);
+        if fault_after(&steps, unnamed).is_none() {
+            steps.insert(place, step);
+        }
+    }
+    steps
+}
+
+#[test]
+fn no_key_stays_in_the_wrong_host_once_all_bmcs_are_read_and_true_answers_bring_all_keys_back() {
+    for unnamed in [None, Some(1)] {
+        for steps in (0..WALKS).map(random_steps) {
+            if fault_after(&steps, unnamed).is_some() {
+                let steps = shortened(steps, unnamed);
+                panic!("{:?} after {steps:?}, with the unnamed adapter {unnamed:?}", fault_after(&steps, unnamed));
+            }
+        }
+    }
+}
+
+#[test]
+fn chains_of_moves_and_answers_that_few_walks_meet_leave_no_key_in_the_wrong_host() {
+    let chains: [&[Step]; 7] = [
+        &[Swap(2, 1), Swap(0, 2), Name(1)],
+        &[Swap(1, 5), Read(2), Read(0), NameAll(2), Swap(5, 0)],
+        &[Swap(3, 5), NameAll(1), Swap(1, 4), Swap(5, 1), Swap(0, 4), Name(1)],
+        &[Swap(0, 5), Read(0), Name(1), NameAll(2), NameAll(0), Swap(0, 2)],
+        &[Swap(2, 5), Swap(3, 1), Swap(2, 0), Name(5), Read(1), Name(2)],
+        &[Swap(4, 3), Read(2), NameAll(2), Swap(4, 3), NameAll(1), Read(1), Swap(5, 2)],
+        &[Swap(1, 2), NameAll(1), Read(1), Swap(0, 2)],
+    ];
+    for steps in chains {
+        assert_eq!([None, Some(1)].map(|unnamed| fault_after(steps, unnamed)), [None, None], "{steps:?}");
+    }
+}
+
+#[test]
+fn an_accepted_adapter_loses_its_key_as_soon_as_its_next_host_shows_it() {
+    let accepted = Row::new(None).after(&[Swap(0, 2), Read(0), Read(1), Name(2)]);
+    assert_eq!(accepted.key_of(2), Some(1));
+    for next in [0, 4] {
+        assert_eq!(accepted.clone().after(&[Swap(2, next), Read(next / 2)]).key_of(next), None);
+    }
+}
+
+#[test]
+fn an_answer_for_one_of_two_moved_adapters_gives_the_other_no_key() {
+    let row = Row::new(None).after(&[Swap(0, 2), Swap(1, 3), Read(1), Name(2)]);
+    assert_eq!(row.key_of(3), None);
+}
+
+#[test]
+fn the_answer_for_a_replacement_frees_no_adapter_that_a_third_host_shows() {
+    let row = Row::new(None).after(&[Swap(0, 2), Read(0), Swap(1, 4), Read(2), Name(0)]);
+    assert_eq!(row.key_of(4), None);
+}
+
+#[test]
+fn an_adapter_that_an_answer_has_taken_from_its_host_still_raises_a_doubt_where_it_replaces_an_unnamed_one() {
+    let row = Row::new(Some(1)).after(&[Swap(0, 2), Swap(0, 4), Read(1), Read(2), Name(4), Read(0)]);
+    assert_eq!(row.key_of(2), None);
+}
+
+#[test]
+fn a_replacement_that_is_named_before_the_bmc_shows_it_cuts_no_port_off() {
+    let mut row = Row::new(None);
+    row.adapters[0] = 7;
+    survey_of(&mut row.hosts, &[(7, 1), (2, 2)]);
+    row.name(0);
+    for _ in 0..2 {
+        row.read(0);
+        survey_of(&mut row.hosts, &[(7, 1), (2, 2)]);
+    }
+    assert_eq!([row.key_of(0), row.key_of(1)], [Some(0); 2]);
+    assert!(row.hosts[0].serials.is_unchanged());
+}
