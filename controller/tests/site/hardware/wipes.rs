@@ -175,7 +175,7 @@ async fn a_replaced_disk_fails_the_cleaning_until_an_operator_forgets_it() {
     wipe().await;
     site.until_state(1, "Failed").await;
     wipe().await;
-    let reason = "An operator is needed: repair the disk or use `host forget-disk`, then `retry`; the last cleaning failed: disk B is missing";
+    let reason = "An operator is needed: repair the disk, or use `host forget-disk` or `wipe.known_limits`, then `retry`; the last cleaning failed: disk B is missing";
     site.until(1, "an operator to be needed", |record| record.life.outcome.reason == reason).await;
     assert_eq!(site.explain(1).await.reason, reason);
     assert!(!is_told_to_clean(&site).await, "the other disks are not wiped again and again");
