@@ -96,7 +96,7 @@ pub use bmc_keys::BmcKeys;
 pub use claim_watch::ClaimWatch;
 pub use firmware::Catalogue;
 pub use input::{ca_certificates, checksum, image_format, ssh_key, user_data};
-pub use interlocks::{Held, Interlock, quarantine_wait_for_fenced, shows_quarantine};
+pub use interlocks::{Held, Interlock};
 pub use inventory::{AddedHosts, add_hosts};
 pub use leaf_certificate::{leaf_certificate, set_validity};
 pub use reconcile::{

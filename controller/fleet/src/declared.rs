@@ -10,6 +10,7 @@ use crate::{boot, hardware, infiniband, records, validation};
 
 /// All declarations of this crate.
 pub const ALL: &[Declaration] = &[
+    Declaration::of(&records::RUNS_QUARANTINE),
     Declaration::of(&records::CLEANING_DUE),
     Declaration::of(&records::IS_NEW),
     Declaration::of(&records::FORMER_TENANT),

@@ -62,7 +62,7 @@ pub use records::{ApiToken, IbPartition, ItemContent, NamedItem, Tenant, TokenRo
 pub use records::{AttachedAddresses, FormerRoute, PublicAddress};
 pub use records::{
     BMC_ACCOUNTS_DUE, BMC_EXPOSED, CLEANING_DUE, DPU_AWAITS_SETUP, DPU_FORGOTTEN, FORMER_TENANT, LAST_TENANT,
-    LOGINS_DELETED, NEVER_OFFERED, NO_SYSTEM_YET, TENANT_SYSTEM, WITHDRAWN_LEASE,
+    LOGINS_DELETED, NEVER_OFFERED, NO_SYSTEM_YET, RUNS_QUARANTINE, TENANT_SYSTEM, WITHDRAWN_LEASE,
 };
 pub use records::{ClientKind, Deletion, Lease, VpcDns};
 pub use records::{ClockReading, Skew, UsageClock};

@@ -15,7 +15,7 @@
 //!
 //! 1. Each host's ports get their assignments, and then the agent's readings. A reading from before a new assignment is
 //!    thus ignored. If a host may have a tenant that the database does not know, its ports keep what they have, unless
-//!    the host is quarantined or being deleted by force. A port on another host's cable always loses its key.
+//!    the host is being deleted by force, or has a quarantine that is not only the backup's. A port on another host's cable always loses its key.
 //! 2. The subnet managers are counted, and the state of the whole fabric is copied to each host.
 //! 3. The hosts that have changed are stored. If another writer was faster, the pass ends and the next one starts over.
 //! 4. The configuration is published to the agents, without the keys that are contested after a restore.
@@ -33,7 +33,7 @@ use std::{
 };
 
 use fleet::{
-    HostRecord, IbPartition, SiteCache,
+    HostRecord, IbPartition, RequestKind, SiteCache,
     infiniband::{Cabling, HostPorts, Membership, MovedAdapters, Standing},
 };
 use prost::Message as _;
@@ -61,7 +61,7 @@ use crate::{
     change::ChangeContext,
     driver::{Needs, PassError, Schedule, StaticDriver},
     facts,
-    interlocks::{Custody, Unreadable},
+    interlocks::{Custody, Doubt, Unreadable, has_reported_since, is_quarantine_for_fenced, unknown_tenant_risk},
     rule_packs::RulePacks,
 };
 
@@ -248,7 +248,7 @@ impl Infiniband {
         let is_in_doubt = matches!(custody, Custody::Unknown(_));
         let may_have_unknown_tenant = self.store.paused_since().is_some() || is_in_doubt;
         let is_held = may_have_unknown_tenant || custody.is_uncertain() || Unreadable::first(&record).is_some();
-        let keeps_keys = is_held && !standing.is_cut_off;
+        let keeps_keys = is_held && (!standing.is_cut_off || self.has_only_backups_quarantine(&record));
         let is_member = self.should_be_member(cache, &record, &standing, now)?;
 
         let mut next = standing.stored.clone();
@@ -271,6 +271,15 @@ impl Infiniband {
             is_in_doubt,
             is_unreadable: standing.is_unreadable,
         })
+    }
+
+    /// Returns true if a host's quarantine is from a backup, and no DPU has told yet whether it has ended since.
+    fn has_only_backups_quarantine(&self, record: &HostRecord) -> bool {
+        let is_unheard = match self.store.paused_since() {
+            Some(restored_at) => !has_reported_since(record, restored_at),
+            None => unknown_tenant_risk(record, None) == Some(Doubt::Restored),
+        };
+        is_unheard && !is_quarantine_for_fenced(record) && record.request(RequestKind::ForceDelete).is_none()
     }
 
     /// Decides whether the host belongs in the partitions that its instance asks for. Returns `None` if the host turns

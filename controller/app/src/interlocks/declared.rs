@@ -9,7 +9,6 @@ use super::{
     pass::OperatorPass,
     retirement::Retirement,
     served::Served,
-    shown_quarantine::RUNS_QUARANTINE,
     tenancy::{RETURN, Tenancy},
     unknown_tenant::FENCED_QUARANTINE,
 };
@@ -22,7 +21,6 @@ pub(crate) const DECLARED_FINDINGS: &[Declaration] = &[
     Declaration::of(&LOST_HAND_OVER),
     Declaration::of(&FENCED_QUARANTINE),
     Declaration::of(&Served::BEFORE_QUARANTINE),
-    Declaration::of(&RUNS_QUARANTINE),
     Declaration::of(&OTHER_INSTANCE),
     Declaration::of(&LOST_RELEASE),
     Declaration::of(&OperatorPass::FINDING),

@@ -42,7 +42,6 @@ mod other_instance;
 mod pass;
 mod retirement;
 mod served;
-mod shown_quarantine;
 mod tenancy;
 pub(crate) mod tenant_system;
 mod unknown_tenant;
@@ -63,8 +62,6 @@ pub(crate) use other_instance::{
 pub(crate) use pass::OperatorPass;
 pub(crate) use retirement::Retirement;
 pub(crate) use served::Served;
-pub(crate) use shown_quarantine::RUNS_QUARANTINE;
-pub use shown_quarantine::{quarantine_wait_for_fenced, shows_quarantine};
 pub(crate) use tenancy::{RETURN, Tenancy};
 pub(crate) use unknown_tenant::{
     Doubt, FENCED_QUARANTINE, has_reported_since, is_doubt_settled, is_quarantine_for_fenced, unknown_tenant_risk,

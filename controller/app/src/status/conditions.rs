@@ -9,15 +9,7 @@ use super::{
     dpu_health::{has_faulty_dpu, silent_dpus},
     power::Power,
 };
-use crate::{
-    interlocks::{quarantine_wait_for_fenced, shows_quarantine},
-    power::{self, Owner},
-};
-
-/// Returns true if a quarantine cuts the host off, or is on its way to do that.
-fn is_cut_off(record: &HostRecord) -> bool {
-    shows_quarantine(record) && quarantine_wait_for_fenced(record).is_none()
-}
+use crate::power::{self, Owner};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Condition {
@@ -37,7 +29,7 @@ impl Condition {
     /// Returns the conditions of the host's instance.
     pub(crate) fn all_of(record: &HostRecord, rules: &RuleSet, now: Timestamp) -> Vec<Self> {
         let mut conditions = Vec::new();
-        if is_cut_off(record) {
+        if record.is_cut_off_by_quarantine() {
             conditions.push(Self::Quarantined);
         }
         if record.fenced_dpu().is_some() {
@@ -70,7 +62,7 @@ impl Condition {
             return Some(Self::Silent);
         }
         // A fault makes no difference to the tenant of a host that is cut off anyway.
-        if should_run && !is_cut_off(record) && has_faulty_dpu(record, rules) {
+        if should_run && !record.is_cut_off_by_quarantine() && has_faulty_dpu(record, rules) {
             return Some(Self::Degraded);
         }
         None

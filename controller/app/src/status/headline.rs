@@ -10,7 +10,9 @@ use super::gravity::{Gravity, RankedAlerts};
 pub(super) fn headline(host: &HostSummary, record: &HostRecord, rules: &RuleSet, alerts: &RankedAlerts) -> String {
     let own = own_reason(host);
     let mut parts = Vec::new();
-    if host.quarantined {
+    if record.dpu_without_quarantine().is_some() {
+        parts.push("the backup's quarantine is not in effect".to_owned());
+    } else if host.quarantined {
         parts.push("in quarantine".to_owned());
     }
     parts.push(own.clone());

@@ -138,7 +138,7 @@ impl Conditions {
             has_error: record.life.outcome.kind == OutcomeKind::Error,
             is_over_limit,
             is_unallocatable,
-            is_quarantined: crate::interlocks::shows_quarantine(record),
+            is_quarantined: record.shows_quarantine(),
             alerting_since: notable_alerts(record, alerts).map(|(_, since)| since).min(),
             outage_from: outage_from(record, rules, alerts),
         }

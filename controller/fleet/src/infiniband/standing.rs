@@ -66,7 +66,7 @@ impl<'a> Standing<'a> {
         }
 
         let uncabled_slots = if stored.ports.is_empty() { None } else { uncabled_slots(record, switches, settings) };
-        let is_cut_off = record.is_quarantined() || record.request(RequestKind::ForceDelete).is_some();
+        let is_cut_off = record.is_cut_off_by_quarantine() || record.request(RequestKind::ForceDelete).is_some();
         Some(Self {
             stored,
             asked,

@@ -9,6 +9,7 @@ mod disk_image;
 mod dpu;
 mod event;
 mod extension_service;
+mod fenced_quarantine;
 mod finding;
 mod former_use;
 mod health;
@@ -53,6 +54,7 @@ pub use disk_image::ImageUrl;
 pub use dpu::{Dpu, NewDpu};
 pub use event::{Event, EventKind};
 pub use extension_service::{ExtensionService, InstanceServices};
+pub use fenced_quarantine::RUNS_QUARANTINE;
 pub use finding::{Finding, FindingId};
 pub(crate) use former_use::IS_NEW;
 pub use former_use::{

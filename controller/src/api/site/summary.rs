@@ -45,10 +45,9 @@ pub(super) fn host(record: &HostRecord, purposes: &Purposes) -> site::HostSummar
         instance_name: record.instance.as_ref().map(|instance| instance.metadata.name.clone()).unwrap_or_default(),
         dpus: u32::try_from(record.dpus.len()).unwrap_or(u32::MAX),
         dpus_ready: u32::try_from(ready).unwrap_or(u32::MAX),
-        quarantined: app::shows_quarantine(record),
+        quarantined: record.shows_quarantine(),
         quarantine_leaves_open: app::infiniband::quarantine_leaves_open(record),
-        quarantine_waits_for: app::quarantine_wait_for_fenced(record)
-            .unwrap_or_else(|| app::fabric::quarantine_wait(record)),
+        quarantine_waits_for: quarantine_wait(record),
         instance_type: record.host.instance_type.clone().unwrap_or_default(),
         rack: record.host.rack.clone().unwrap_or_default(),
         serial: record.host.serial().unwrap_or_default().to_owned(),
@@ -59,6 +58,19 @@ pub(super) fn host(record: &HostRecord, purposes: &Purposes) -> site::HostSummar
         purposes: purposes.of_state(life.state.as_str()).map(|purpose| purpose.name().to_owned()).collect(),
         interlock: life.outcome.interlock().map(|(interlock, _)| interlock.to_owned()).unwrap_or_default(),
         ..site::HostSummary::default()
+    }
+}
+
+/// Says what keeps a host's quarantine from being in effect. It is empty if nothing does.
+fn quarantine_wait(record: &HostRecord) -> String {
+    match record.dpu_without_quarantine() {
+        Some(dpu) => {
+            format!(
+                "`sitectl dpu quarantine {}` to be repeated, since {} is fenced without it",
+                record.host.name, dpu.name
+            )
+        }
+        None => app::fabric::quarantine_wait(record),
     }
 }
 

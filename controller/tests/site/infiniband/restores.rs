@@ -1,5 +1,6 @@
 //! Keys that a lost database may have given out.
 
+use app::ops::{Caller, ConfigPoll, Role};
 use controller::Timestamp;
 use fleet::{DatabaseTrust, infiniband::HostPorts};
 use proto::{
@@ -14,7 +15,7 @@ use super::{
     cables::{NO_KEY, RED},
     guid,
 };
-use crate::support::{Database, TENANT, host};
+use crate::support::{Database, TENANT, dpu, host};
 
 impl Fabric {
     pub(super) async fn set_trust(&self, n: usize, trust: DatabaseTrust) {
@@ -32,11 +33,16 @@ impl Fabric {
         self.write(async |tx| tx.put_finding(&host(n), &ports.finding(Timestamp::now())).await.unwrap()).await;
     }
 
-    /// Pauses the site as a restore would, and resumes it by force.
-    async fn resume_after_restore(&mut self) -> Vec<String> {
+    /// Pauses the site as a restore would.
+    async fn pause(&self) {
         let now = Timestamp::now().micros().to_string();
         self.write(async |tx| tx.put_site_note("restored_at", &now).await.unwrap()).await;
         self.store.load_pause().await.unwrap();
+    }
+
+    /// Pauses the site, and resumes it by force.
+    async fn resume_after_restore(&mut self) -> Vec<String> {
+        self.pause().await;
         self.round().await;
         let request = ResumeSiteRequest { force: true, ..Default::default() };
         let resumed = self.operators.resume_site(Request::new(request)).await.unwrap().into_inner();
@@ -122,4 +128,26 @@ async fn after_a_restore_a_host_without_its_key_gets_it_back_only_once_its_bmc_s
         site.round().await;
         assert_eq!(site.keys(1).await, [key; 2], "{shown:?}");
     }
+}
+
+#[tokio::test]
+async fn a_quarantine_that_only_the_backup_has_takes_no_key_until_it_is_repeated() {
+    let database = Database::sqlite();
+    let mut site = Fabric::start(&database).await;
+    site.member(1, &site.partition("red").await).await;
+    let operator = Caller::new(Role::Operator, None);
+    site.app.operations().set_quarantine(&operator, &host(1), None).await.unwrap();
+    site.round().await;
+    site.pause().await;
+    let first_key = async |site: &mut Fabric| site.wanted().await.ports[0].pkey;
+    assert_eq!(first_key(&mut site).await, None, "no DPU has been heard");
+
+    let mut poll = ConfigPoll::default();
+    poll.running.network = Some("V99-T1".parse().unwrap());
+    site.app.operations().dpu_config(&operator, &dpu(1, 0), poll).await.unwrap_err();
+    assert_eq!(first_key(&mut site).await, None, "its DPU is fenced without it");
+    assert!(site.detail(1).await.summary.unwrap().headline.contains("the backup's quarantine is not in effect"));
+
+    site.app.operations().set_quarantine(&operator, &host(1), None).await.unwrap();
+    assert_eq!(first_key(&mut site).await, Some(NO_KEY));
 }

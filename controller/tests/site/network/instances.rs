@@ -238,7 +238,7 @@ async fn a_quarantined_host_blocks_its_traffic_and_goes_to_no_tenant(database: &
     assert!(
         refusal
             .message()
-            .contains("alert Quarantine has PreventAllocations: All traffic through the host's DPUs is blocked"),
+            .contains("alert Quarantine has PreventAllocations: The host's DPUs are to block all its traffic"),
         "{refusal}"
     );
 

@@ -105,6 +105,8 @@ impl Adoption<'_> {
         let quarantine = if is_wanted { &record.host.quarantine } else { &self.reported.quarantine };
         if quarantine.is_some() {
             self.steps.push("keeps the host in quarantine".to_owned());
+        } else if record.host.quarantine.is_some() {
+            self.steps.push("ends the quarantine that only the backup has".to_owned());
         }
         let version = record.host.desired_network_version;
         self.tx.set_host_network(host, version, false, quarantine.as_ref(), self.now).await?;

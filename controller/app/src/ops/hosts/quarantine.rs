@@ -99,6 +99,7 @@ impl Operations {
                 served.network_version = polled.network;
             }
             tx.put_finding(&dpu.id, &Served::BEFORE_QUARANTINE.finding(&served, now)).await?;
+            tx.put_finding(&dpu.id, &fleet::RUNS_QUARANTINE.finding(&true, now)).await?;
         }
         let record = tx.host_record(&dpu.host).await?;
         if let Some(quarantine) = &record.host.quarantine

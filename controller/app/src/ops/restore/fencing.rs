@@ -1,17 +1,16 @@
 //! Fences DPUs that run a version that this site never assigned. It is from another database, perhaps for a tenant that
 //! this one does not know, so the DPU gets no configuration until an operator accepts that with `sitectl dpu accept`.
 
-use fleet::{AppliedReport, ApplyMode, Dpu, Enforced, HELD_SOURCE, HeldVersions, HostRecord, InstanceId, Observation};
+use fleet::{
+    AppliedReport, ApplyMode, Dpu, Enforced, HELD_SOURCE, HeldVersions, HostRecord, InstanceId, Observation,
+    RUNS_QUARANTINE,
+};
 use proto::{ConfigVersion, MachineId};
 use rules::Purpose;
 use store::{Store, StoreError, Tx};
 use types::{HealthAlert, HealthReport, Timestamp};
 
-use crate::{
-    interlocks::{RUNS_QUARANTINE, Served},
-    ops::error::OpError,
-    rule_packs::RuleQueries,
-};
+use crate::{interlocks::Served, ops::error::OpError, rule_packs::RuleQueries};
 
 /// The versions that a DPU reports as running.
 #[derive(Debug, Clone, Copy, Default)]

@@ -37,18 +37,24 @@ pub(super) fn suggestions(record: &HostRecord, host: &HostSummary, detail: &Host
         all.push(of_host("host reset").html("Start its lifecycle again"));
     }
     if record.host.quarantine.is_some() {
-        all.push(of_host("dpu quarantine").words("--clear").html("End the quarantine"));
+        all.push(of_host("dpu quarantine").words("--clear").html("End the quarantine, unless the site is paused"));
     }
     for order in &detail.work {
         all.push(Command::new("work show").argument(&order.id).html("Show the work order that it waits for"));
     }
-    if record.fenced_dpu().is_some() {
+    let own = record.instance.as_ref().map(|instance| instance.id);
+    let serves_own = own.is_some() && record.observations.values().any(|seen| seen.instance == own);
+    if record.fenced_dpu().is_some() && !serves_own {
         all.push(
             of_host("instance adopt").html("Keep an instance that its fenced DPU serves, and that the site lacks"),
         );
     }
     for dpu in record.dpus.iter().filter(|dpu| record.numbers_of(&dpu.id).held.is_some()) {
-        let purpose = "Make a fenced DPU run this site's configuration, which disconnects and erases such an instance";
+        let purpose = if serves_own {
+            "Make a fenced DPU run this site's configuration, which undoes the changes since the backup"
+        } else {
+            "Make a fenced DPU run this site's configuration, which disconnects and erases such an instance"
+        };
         all.push(Command::new("dpu accept").argument(&dpu.name).html(purpose));
     }
     all.extend(report_removals(record));
