@@ -3,7 +3,7 @@
 use std::collections::{BTreeSet, HashMap};
 
 use fleet::{
-    SiteCache,
+    Instance, SiteCache,
     infiniband::{Port, Standing},
 };
 use proto::{MachineId, fabric::FabricStatus};
@@ -16,6 +16,8 @@ use super::cuts::keys_by_port;
 pub(crate) struct LackingKeys {
     /// There is a sentence for each instance that would get back into a partition.
     pub(crate) openings: BTreeSet<String>,
+    /// There is a sentence for each instance whose quarantine hides which partition it has today.
+    unknown: Vec<String>,
     pub(crate) doubts: Vec<LostDoubt>,
     /// These ports of such instances wait until their BMC has shown the same serial numbers as in the backup.
     pub(crate) to_compare: Vec<LostDoubt>,
@@ -38,10 +40,13 @@ pub(crate) fn lacking_keys(site: &SiteCache, switches: &rules::Site, report: &Fa
     let keys_by_port = keys_by_port(report, settings.pool);
     let has_key = |guid: &Guid, key: PKey| keys_by_port.get(&guid.number()).is_some_and(|keys| keys.contains(&key));
     for record in site.after("") {
-        // A quarantined host joins no partition, and neither does a released one.
+        // A released host joins no partition.
         let instance = record.instance.as_ref().filter(|instance| instance.deletion_requested_at.is_none());
         let Some((instance, standing)) = instance.zip(Standing::of(&record, switches)) else { continue };
         if standing.is_cut_off {
+            if !standing.stored.ports.is_empty() {
+                lacking.unknown.push(unknown_partition(site, instance, &standing));
+            }
             continue;
         }
         let host = &record.host;
@@ -84,6 +89,19 @@ pub(crate) fn lacking_keys(site: &SiteCache, switches: &rules::Site, report: &Fa
     lacking
 }
 
+/// Says that the fabric cannot confirm the partitions that the backup has for a quarantined instance.
+fn unknown_partition(site: &SiteCache, instance: &Instance, standing: &Standing<'_>) -> String {
+    let asked = standing.asked.values().filter_map(|id| site.partitions.get(&id.to_string()).pop());
+    let names = BTreeSet::from_iter(asked.map(|partition| format!("`{}`", partition.metadata.name)));
+    let names = if names.is_empty() { "none".to_owned() } else { Vec::from_iter(names).join(", ") };
+    types::one_line(&format!(
+        "the quarantine of instance {} of {} hides whether its InfiniBand partition has changed since the backup, which has \
+         {names}. Ask the tenant before you end that quarantine, and correct it with `sitectl instance update --ib`",
+        instance.id_and_name(),
+        instance.tenant
+    ))
+}
+
 /// Returns the ports that have no key, or one of the `lost_keys` without asking for it. Any other port would have lost its
 /// own key in a mix-up.
 fn possible_partners(
@@ -111,7 +129,7 @@ fn possible_partners(
 }
 
 impl LackingKeys {
-    /// Tells the operator what to do about the doubts.
+    /// Tells the operator what to do about the doubts, and about the partitions that are not known.
     pub(crate) fn next_steps(&self) -> Vec<String> {
         let mut steps = Vec::new();
         for LostDoubt { host_name, port_name, .. } in &self.doubts {
@@ -126,6 +144,7 @@ impl LackingKeys {
                 self.partners.len()
             ));
         }
+        steps.extend_from_slice(&self.unknown);
         steps
     }
 }

@@ -66,7 +66,7 @@ fn quarantine_wait(record: &HostRecord) -> String {
     match record.dpu_without_quarantine() {
         Some(dpu) => {
             format!(
-                "`sitectl dpu quarantine {}` to be repeated, since {} is fenced without it",
+                "`sitectl dpu quarantine {}` to be repeated if it is still wanted, since {} is fenced without it",
                 record.host.name, dpu.name
             )
         }

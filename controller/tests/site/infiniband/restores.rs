@@ -151,3 +151,27 @@ async fn a_quarantine_that_only_the_backup_has_takes_no_key_until_it_is_repeated
     site.app.operations().set_quarantine(&operator, &host(1), None).await.unwrap();
     assert_eq!(first_key(&mut site).await, Some(NO_KEY));
 }
+
+#[tokio::test]
+async fn the_dry_run_says_that_a_quarantine_hides_the_partition_of_an_instance() {
+    let database = Database::sqlite();
+    let mut site = Fabric::start(&database).await;
+    site.member(1, &site.partition("red").await).await;
+    site.app.operations().set_quarantine(&Caller::new(Role::Operator, None), &host(1), None).await.unwrap();
+    let steps = site.resume_after_restore().await;
+    let is_warning = |step: &&String| step.contains("partition has changed since the backup, which has `red`.");
+    assert_eq!(steps.iter().filter(is_warning).count(), 1, "{steps:?}");
+}
+
+#[tokio::test]
+async fn ports_that_have_a_contested_key_can_be_given_its_partition() {
+    let database = Database::sqlite();
+    let mut site = Fabric::start(&database).await;
+    let partition = site.partition("a").await;
+    site.set_trust(2, DatabaseTrust::InDoubt).await;
+    site.status.partitions = vec![ConfiguredPartition { pkey: 0x1a, guids: vec![guid(2, 1), guid(3, 1), guid(3, 2)] }];
+    site.round().await;
+    let refusal = site.allocate(site.request(1, all_ports(&partition))).await.unwrap_err();
+    assert!(refusal.message().contains("may be in use outside it"), "{refusal}");
+    site.allocate(site.request(3, all_ports(&partition))).await.unwrap();
+}

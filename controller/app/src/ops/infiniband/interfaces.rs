@@ -11,17 +11,21 @@ use proto::{
     forge::{self, InstanceIbInterfaceConfig, InterfaceFunctionType, SyncState},
 };
 use store::Tx;
+use types::infiniband::PKey;
 
-use crate::ops::{
-    context::Operations,
-    detailed_error::{DetailedError, field_error, invalid_field},
-    error::OpError,
-    tenant_name::TenantName,
+use crate::{
+    infiniband::keys_by_port,
+    ops::{
+        context::Operations,
+        detailed_error::{DetailedError, field_error, invalid_field},
+        error::OpError,
+        tenant_name::TenantName,
+    },
 };
 
 const FIELD: &str = "config.infiniband.ib_interfaces";
 const ALL_PORTS: &str = "config.infiniband.all_ports_partition_id";
-const CONTESTED: &str = "the partition's key may be in use outside it: use a new partition, or ask the operators";
+const CONTESTED: &str = "the partition's key may be in use outside it: use a new partition, or ask the operators, for whom `sitectl ib status` has the cause";
 /// The LID of a port that is not active.
 const NO_LID: u16 = 0xffff;
 
@@ -87,13 +91,25 @@ impl Operations {
                 return Err(invalid_field(&at("device_instance"), "names the port of another interface"));
             }
             if standing.asked.get(&port.guid) != Some(&partition) {
-                if tx.partition(partition).await?.is_some_and(|joined| self.fabric.is_contested(joined.pkey)) {
+                if tx.partition(partition).await?.is_some_and(|joined| self.would_get_contested_key(port, joined.pkey))
+                {
                     return refuse(&at("ib_partition_id"), CONTESTED.to_owned());
                 }
                 unusable = unusable.or_else(|| obstacle(&standing, port).map(|why| (format!("{FIELD}[{index}]"), why)));
             }
         }
         Ok(unusable.map(|(field, why)| field_error(OpError::FailedPrecondition, &field, why)))
+    }
+
+    /// Returns true if a key may be another tenant's since a restore. A port that has it already gains no path by keeping it.
+    fn would_get_contested_key(&self, port: &Port, key: PKey) -> bool {
+        if !self.fabric.is_contested(key) {
+            return false;
+        }
+        let Some((report, settings)) = self.fabric.last_complete_report().zip(self.fabric_settings().ok()) else {
+            return true;
+        };
+        keys_by_port(&report, settings.pool).get(&port.guid.number()).is_none_or(|keys| !keys.contains(&key))
     }
 }
 
