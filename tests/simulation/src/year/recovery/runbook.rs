@@ -125,6 +125,9 @@ pub(super) async fn adopt_running_instances(site: &mut Site) -> Result<usize> {
     let known = Vec::from_iter(running.into_iter().filter(|at| !site.fenced_dpus(*at).is_empty()));
     let hosts = Vec::from_iter(known.iter().map(|at| site.hosts[*at].name.clone()));
     for at in known {
+        // An adoption ends a quarantine that only the backup has.
+        let managed = site.primary_config(at).and_then(|(_, config)| config.managed_host_config.clone());
+        site.hosts[at].may_leave_quarantine |= managed.is_some_and(|managed| managed.quarantine_state.is_none());
         if site.is_quarantined_after_restore(at)
             && let Some((_, config)) = site.primary_config(at)
         {
