@@ -104,7 +104,7 @@ fn shown(port: &Port, state: PortState) -> FabricPort {
     };
     let surplus = Vec::from_iter(port.surplus.iter().map(ToString::to_string)).join(", ");
     let details = [
-        port.taken_by.as_ref().map(|host| format!("{host} has this GUID")),
+        port.describe_taker().map(|taker| format!("the GUID {taker}")),
         (!surplus.is_empty()).then(|| format!("not read without {surplus}")),
         (!port.fault.is_empty()).then(|| port.fault.clone()),
     ];

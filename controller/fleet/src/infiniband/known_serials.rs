@@ -34,6 +34,10 @@ pub(super) struct AdapterSerials {
     /// The fabric had shown for these of those adapters, by their PCI addresses, that the former one is gone.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub(super) named: BTreeSet<String>,
+    /// The host may have one of these, although its BMC has not shown it. Another host has lost them, and an operator has said
+    /// that an adapter has moved between the two.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) awaited: Vec<String>,
     /// These of the known ones have come since that inventory.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(super) gained: Vec<String>,
@@ -50,7 +54,10 @@ impl AdapterSerials {
         self.lost = without(&self.known, shown);
         self.new = without(shown, &self.known);
         self.is_outdated = false;
-        self.vouched.retain(|serial| shown.contains(serial));
+        if !self.new.is_empty() {
+            self.awaited.clear();
+        }
+        self.vouched.retain(|serial| shown.contains(serial) || self.awaited.contains(serial));
     }
 
     /// Returns true if the known serial numbers are surely those of the listed ports, so that the BMC can end a doubt. After an
@@ -92,6 +99,15 @@ impl AdapterSerials {
         self.give_up(&Vec::from_iter(self.lost.iter().filter(is_there).cloned()));
     }
 
+    /// Notes that an adapter of `other` may be here. Until the BMC shows it, only `other` knows its serial number.
+    pub(super) fn await_from(&mut self, other: &Self) {
+        if self.new.is_empty() && !self.is_empty() {
+            let candidates = other.lost.iter().chain(&other.former).filter(|serial| !self.known.contains(serial));
+            self.awaited.splice(..0, Vec::from_iter(candidates.cloned()));
+            self.awaited.truncate(MAX_FORMER);
+        }
+    }
+
     fn give_up(&mut self, serials: &[String]) {
         self.known = without(&self.known, serials);
         self.lost = without(&self.lost, serials);
@@ -112,7 +128,7 @@ impl AdapterSerials {
     /// the next change is noticed too.
     pub(super) fn confirm(&mut self) {
         self.accept_reading();
-        self.vouched.clone_from(&self.known);
+        self.vouched = [&self.known[..], &self.awaited].concat();
     }
 }
 

@@ -47,7 +47,14 @@ impl MovedAdapters {
         let mut all = HashMap::<String, Holders>::new();
         for (_, host) in hosts.clone() {
             let disputed = if host.has_doubt() { &host.serials.known } else { &host.serials.lost };
-            all.extend(host.serials.new.iter().chain(disputed).map(|serial| (serial.clone(), Holders::default())));
+            all.extend(
+                host.serials
+                    .new
+                    .iter()
+                    .chain(disputed)
+                    .chain(&host.serials.awaited)
+                    .map(|serial| (serial.clone(), Holders::default())),
+            );
         }
         if all.is_empty() {
             return Self::default();
@@ -77,7 +84,8 @@ impl MovedAdapters {
     pub fn judge(&self, name: &str, host: &mut HostPorts, is_on: impl Fn() -> bool, cabling: &Cabling, now: Timestamp) {
         let mut missed = self.in_other_hosts(name, &host.serials.known, |holders| &holders.new_in);
         // The other host may still be known to have an adapter that has returned to it.
-        let lost = self.in_other_hosts(name, &host.serials.lost, |holders| &holders.shown_by);
+        let unshown = [&host.serials.lost[..], &host.serials.awaited].concat();
+        let lost = self.in_other_hosts(name, &unshown, |holders| &holders.shown_by);
         missed.extend(Vec::from_iter(lost.into_iter().filter(|one| missed.iter().all(|other| other.0 != one.0))));
         host.serials.vouched.retain(|vouched| missed.iter().any(|(serial, _)| *serial == vouched));
         if self.in_other_hosts(name, &host.serials.known, |holders| &holders.shown_by).is_empty() {

@@ -173,6 +173,13 @@ impl Port {
         self.is_in_place() && matches!(self.link, Link::Active(_))
     }
 
+    /// Names the other host that has the port's GUID. An operator's answer is told as one, since the adapter may have moved on.
+    #[must_use]
+    pub fn describe_taker(&self) -> Option<String> {
+        let host = self.taken_by.as_ref()?;
+        Some(if self.is_given_up { format!("was accepted in {host}") } else { format!("is {host}'s") })
+    }
+
     /// Returns true if the host or the fabric has seen a link on the port.
     pub(super) fn was_linked(&self) -> bool {
         !self.is_down_for_host || self.place.cable.is_some() || matches!(self.link, Link::Active(_) | Link::Down)

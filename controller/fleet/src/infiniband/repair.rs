@@ -148,6 +148,9 @@ impl HostPorts {
         if let Some(former_host) = former_host {
             cable = former_host.cable_of(guid).or(cable);
             keys = former_host.give_up(guid, name, now);
+            self.serials.await_from(&former_host.serials);
+            // The displaced adapter may have gone the other way, and this host may forget its GUID before it is named there.
+            former_host.serials.await_from(&self.serials);
             former_host.serials.pass_on_to(&self.serials);
             former_host.exchange_cable(guid, cable, &old);
         }

@@ -180,10 +180,8 @@ impl<'a> Standing<'a> {
         let mut conflicts = Vec::new();
         let mut recabled = Vec::new();
         for port in &self.stored.ports {
-            if let Some(owner) = &port.taken_by {
-                conflicts.push(format!("{} is {owner}'s", port.name()));
-            }
             let with_name = |remark: String| format!("{} {remark}", port.name());
+            conflicts.extend(port.describe_taker().map(with_name));
             if !port.place.is_doubted_only_by_serial() {
                 conflicts.extend(port.place.conflicts().into_iter().map(with_name));
             } else if !conflicts.contains(&port.describe_for_all()) {

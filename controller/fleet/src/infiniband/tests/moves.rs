@@ -216,6 +216,21 @@ fn an_accepted_adapter_loses_its_key_as_soon_as_its_next_host_shows_it() {
 }
 
 #[test]
+fn an_adapter_that_is_accepted_before_its_new_host_shows_it_loses_its_key_when_it_moves_again() {
+    for answers in [[NameAll(0), NameAll(1)], [NameAll(1), NameAll(0)]] {
+        let accepted = Row::new(None).after(&[Swap(0, 2), Read(0)]).after(&answers);
+        assert_eq!(accepted.key_of(2), Some(1), "{answers:?}");
+        for next in [0, 4] {
+            assert_eq!(
+                accepted.clone().after(&[Swap(2, next), Read(next / 2)]).key_of(next),
+                None,
+                "{answers:?}, {next}"
+            );
+        }
+    }
+}
+
+#[test]
 fn an_answer_for_one_of_two_moved_adapters_gives_the_other_no_key() {
     let row = Row::new(None).after(&[Swap(0, 2), Swap(1, 3), Read(1), Name(2)]);
     assert_eq!(row.key_of(3), None);
