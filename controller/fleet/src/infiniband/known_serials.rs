@@ -13,6 +13,9 @@ const MAX_FORMER: usize = 16;
 pub(super) struct AdapterSerials {
     /// The host is expected to have these.
     pub(super) known: Vec<String>,
+    /// The BMC has been read without any serial number, and no later listing has become the norm yet.
+    #[serde(skip_serializing_if = "Not::not")]
+    pub(super) was_unlisted: bool,
     /// The last reading lacks these of them.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(super) lost: Vec<String>,
@@ -87,16 +90,21 @@ impl AdapterSerials {
     pub(super) fn accept_reading(&mut self) {
         self.give_up(&self.lost.clone());
         self.gained.retain(|serial| self.known.contains(serial));
-        self.gained.extend_from_slice(&self.new);
+        if !self.was_unlisted {
+            self.gained.extend_from_slice(&self.new);
+        }
         self.known.append(&mut self.new);
         self.known.sort();
+        self.was_unlisted &= self.known.is_empty();
     }
 
-    /// Stops expecting the lost serial numbers that another host shows, in which an operator has placed an adapter of this one.
-    /// Such an adapter is then new here if it comes back.
+    /// Stops expecting the serial numbers that have come to another host, in which an operator has placed an adapter of this one.
+    /// Such an adapter is then new here if it comes back, even if this host's BMC has never shown that it was away.
     pub(super) fn pass_on_to(&mut self, other: &Self) {
-        let is_there = |serial: &&String| other.new.contains(serial) || other.known.contains(serial);
-        self.give_up(&Vec::from_iter(self.lost.iter().filter(is_there).cloned()));
+        let has_come = |serial: &String| other.new.contains(serial) || other.gained.contains(serial);
+        let is_there =
+            |serial: &&String| has_come(serial) || (self.lost.contains(serial) && other.known.contains(serial));
+        self.give_up(&Vec::from_iter(self.known.iter().filter(is_there).cloned()));
     }
 
     /// Notes that an adapter of `other` may be here. Until the BMC shows it, only `other` knows its serial number.

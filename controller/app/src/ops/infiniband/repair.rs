@@ -74,7 +74,7 @@ async fn put_in_slot(
     let may_take = word.may_take_from(&owner.name);
     if before.has_in_place(guid) && !may_take {
         return Err(OpError::FailedPrecondition(format!(
-            "{guid} is a port of {0}, and nothing shows that it has left, so check its digits. If it is really in {1}, give \
+            "the site has {guid} as a port of {0}, and no doubt of that. Check its digits. If it is really in {1}, give \
              `--port {slot}={guid} --take-from {0}`",
             owner.name,
             host.name,

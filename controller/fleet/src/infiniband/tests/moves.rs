@@ -4,7 +4,7 @@
 use types::{Timestamp, infiniband::Guid};
 
 use super::{
-    super::{HostPorts, Port},
+    super::{HostPorts, Port, known_serials::AdapterSerials},
     port, survey_of,
 };
 use Step::{Name, NameAll, Read, Swap};
@@ -228,6 +228,32 @@ fn an_adapter_that_is_accepted_before_its_new_host_shows_it_loses_its_key_when_i
             );
         }
     }
+}
+
+#[test]
+fn an_accepted_adapter_loses_its_key_when_it_is_back_in_a_host_that_never_showed_its_absence() {
+    let answers: [&[Step]; 2] = [&[NameAll(0)], &[NameAll(0), NameAll(1)]];
+    for answers in answers {
+        let accepted = Row::new(None).after(&[Swap(0, 2), Read(0)]).after(answers);
+        assert_eq!(accepted.key_of(0), Some(0), "{answers:?}");
+        assert_eq!(accepted.after(&[Swap(0, 2), Read(1)]).key_of(2), None, "{answers:?}");
+    }
+}
+
+#[test]
+fn a_bmc_that_begins_to_list_adapters_raises_a_doubt_only_for_those_of_other_hosts() {
+    let mut row = Row::new(None);
+    row.hosts[0].serials = AdapterSerials::default();
+    row.hosts[0].take_serials(&[]);
+
+    let unmoved = row.clone().after(&[Read(0)]);
+    assert_eq!([0, 1, 2].map(|slot| unmoved.key_of(slot)), [Some(0), Some(0), Some(1)]);
+    assert_eq!(unmoved.hosts[0].serials, Row::new(None).hosts[0].serials);
+
+    let moved = row.after(&[Swap(0, 2), Read(0)]);
+    assert_eq!([0, 2].map(|slot| moved.key_of(slot)), [None, None]);
+    let answered = moved.after(&[Read(1), NameAll(0), NameAll(1), NameAll(0)]);
+    assert_eq!([0, 1, 2, 3].map(|slot| answered.key_of(slot)), [0, 0, 1, 1].map(Some));
 }
 
 #[test]
