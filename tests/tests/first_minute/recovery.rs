@@ -187,6 +187,71 @@ async fn a_recovery_neither_reopens_a_partition_nor_guesses_an_adopted_instances
 }
 
 #[tokio::test]
+async fn an_adoption_takes_the_key_of_a_partition_that_was_deleted_since_the_backup() -> Result<()> {
+    let mut site = DevSite::start(&["--hosts", "4"]).await?;
+    for line in [
+        "tenant create beta",
+        "vpc create green --tenant beta --prefix 10.20.9.0/24",
+        "ib create former --tenant acme --pkey 0x110",
+        "ib create other --tenant acme --pkey 0x111",
+        "instance create moved --host host-3 --vpc blue --ib former",
+    ] {
+        site.must(line)?;
+    }
+    reach(&site, "moved", "ready", &[]).await?;
+    site.must(&format!("backup create monday --config {}", site.directory().join("site-controller.toml").display()))?;
+    site.must("instance update moved --ib other")?;
+    reach(&site, "moved", "ready", &[]).await?;
+    site.must("ib delete former")?;
+    until("the key to be free", PATIENCE_SECS, async || {
+        Ok(site.sitectl("ib create later --tenant beta --pkey 0x110")?.0.then_some(()))
+    })
+    .await?;
+    site.must("instance create new --host host-4 --vpc green --ib later")?;
+    reach(&site, "new", "ready", &[]).await?;
+    restore_monday(&mut site).await?;
+
+    dry_run_with(&site, "(moved) of acme: the InfiniBand partition `former`").await?;
+    dry_run_with(&site, "instances that are not in the backup: 1").await?;
+    let (is_adopted, said) = site.sitectl("instance adopt --all --yes")?;
+    assert!(!is_adopted && said.contains("(moved). If that has ended"), "{said}");
+    site.must("instance update moved --ib other")?;
+    let said = site.must("instance adopt --all --yes")?;
+    assert!(said.contains("removes partition `former` of acme"), "{said}");
+    site.must("resume --force")?;
+    reach(&site, "new", "ready", &[]).await?;
+    let partitions = site.must("ib list")?;
+    assert!(partitions.contains("recovered-0x110") && !partitions.contains("former"), "{partitions}");
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_fenced_dpu_says_which_partition_its_acceptance_opens_and_which_key_it_cuts() -> Result<()> {
+    let mut site = DevSite::start(&["--hosts", "4"]).await?;
+    site.must("ib create former --tenant acme --pkey 0x110")?;
+    site.must("ib create other --tenant acme --pkey 0x111")?;
+    site.must("instance create moved --host host-3 --vpc blue --ib former")?;
+    reach(&site, "moved", "ready", &[]).await?;
+    site.must(&format!("backup create monday --config {}", site.directory().join("site-controller.toml").display()))?;
+    // The end of a quarantine gives the DPU a newer version, which a change of the partition need not.
+    for line in ["instance update moved --ib other", "dpu quarantine host-3 --yes", "dpu quarantine host-3 --clear"] {
+        site.must(line)?;
+    }
+    reach(&site, "moved", "ready", &[]).await?;
+    restore_monday(&mut site).await?;
+
+    dry_run_with(&site, "runs a newer version").await?;
+    site.must("resume --force")?;
+    until("the DPU to name both changes", PATIENCE_SECS, async || {
+        let said = site.must("dpu show host-3-dpu0")?;
+        let changes =
+            ["(moved) of acme: the InfiniBand partition `former`", "(moved) of acme: the InfiniBand key 0x111"];
+        Ok(changes.iter().all(|change| said.contains(change)).then_some(()))
+    })
+    .await
+}
+
+#[tokio::test]
 async fn an_instance_that_was_reinstalled_since_the_backup_has_to_name_its_disk_again() -> Result<()> {
     let mut site = DevSite::start(&["--hosts", "4"]).await?;
     let image = format!("--image https://images.example/good.raw --sha256 {}", "ab".repeat(32));

@@ -1,4 +1,4 @@
-//! What the end of the pause after a restore takes from tenants on InfiniBand. It does no I/O.
+//! What the end of the pause after a restore, or of a DPU's fence, changes for tenants on InfiniBand. It does no I/O.
 
 use std::collections::{BTreeSet, HashMap};
 
@@ -29,7 +29,9 @@ pub(crate) fn cuts_by_resume(site: &SiteCache, switches: &rules::Site, report: &
             for key in keys_by_port.remove(&port.guid.number()).unwrap_or_default() {
                 if asked.as_ref().is_none_or(|partition| partition.pkey != key) {
                     let host = &record.host.name;
-                    cuts.insert(format!("{host} loses the InfiniBand key {key} once its DPU is confirmed or accepted"));
+                    cuts.insert(format!(
+                        "{host} loses the InfiniBand key {key} after the resume, once its DPU is confirmed or accepted"
+                    ));
                 }
             }
         }
@@ -38,4 +40,32 @@ pub(crate) fn cuts_by_resume(site: &SiteCache, switches: &rules::Site, report: &
         cuts.insert(format!("`resume` takes the InfiniBand key {key} from ports that are not in the backup"));
     }
     cuts
+}
+
+/// What changes on InfiniBand when a host's ports get the partitions that its stored instance asks for.
+#[derive(Default)]
+pub(crate) struct KeyChanges {
+    /// A port lacks the key of each partition with one of these names.
+    pub(crate) joined: BTreeSet<String>,
+    /// A port has each of these keys, and loses it.
+    pub(crate) lost: BTreeSet<PKey>,
+}
+
+impl KeyChanges {
+    /// Compares the request of a host's instance with the last readings of its ports. A quarantined host joins nothing.
+    pub(crate) fn of(site: &SiteCache, standing: &Standing<'_>) -> Self {
+        let mut changes = Self::default();
+        for port in standing.stored.ports.iter().filter(|port| port.taken_by.is_none() && !port.place.is_in_doubt()) {
+            let confirmed = port.wanted.filter(|_| port.is_confirmed).map(|membership| membership.pkey);
+            let mut present = BTreeSet::from_iter(port.surplus.iter().copied().chain(confirmed));
+            let asked = standing.asked.get(&port.guid).filter(|_| !standing.is_cut_off);
+            if let Some(partition) = asked.and_then(|id| site.partitions.get(&id.to_string()).pop())
+                && !present.remove(&partition.pkey)
+            {
+                changes.joined.insert(partition.metadata.name.clone());
+            }
+            changes.lost.append(&mut present);
+        }
+        changes
+    }
 }

@@ -10,6 +10,7 @@ use proto::{MachineId, fabric::FabricStatus};
 use types::infiniband::{Guid, PKey};
 
 use super::cuts::keys_by_port;
+use crate::interlocks::is_instance_gone;
 
 /// The keys that the restored database gives to ports which lack them today.
 #[derive(Default)]
@@ -44,7 +45,7 @@ pub(crate) fn lacking_keys(site: &SiteCache, switches: &rules::Site, report: &Fa
         let instance = record.instance.as_ref().filter(|instance| instance.deletion_requested_at.is_none());
         let Some((instance, standing)) = instance.zip(Standing::of(&record, switches)) else { continue };
         if standing.is_cut_off {
-            if !standing.stored.ports.is_empty() {
+            if !standing.stored.ports.is_empty() && !is_instance_gone(&record) {
                 lacking.unknown.push(unknown_partition(site, instance, &standing));
             }
             continue;
@@ -62,7 +63,7 @@ pub(crate) fn lacking_keys(site: &SiteCache, switches: &rules::Site, report: &Fa
             };
             if standing.asked.keys().any(|sibling| has_key(sibling, partition.pkey)) {
                 lacking.doubts.push(doubt);
-            } else {
+            } else if !is_instance_gone(&record) {
                 let mut condition = "";
                 if switches.sensors && standing.stored.has_serials() {
                     lacking.to_compare.push(doubt);
@@ -95,8 +96,8 @@ fn unknown_partition(site: &SiteCache, instance: &Instance, standing: &Standing<
     let names = BTreeSet::from_iter(asked.map(|partition| format!("`{}`", partition.metadata.name)));
     let names = if names.is_empty() { "none".to_owned() } else { Vec::from_iter(names).join(", ") };
     types::one_line(&format!(
-        "the quarantine of instance {} of {} hides whether its InfiniBand partition has changed since the backup, which has \
-         {names}. Ask the tenant before you end that quarantine, and correct it with `sitectl instance update --ib`",
+        "the quarantine of instance {} of {} hides whether its InfiniBand partition has changed since the backup. The site has \
+         {names} for it. Ask the tenant before you end that quarantine, and correct it with `sitectl instance update --ib`",
         instance.id_and_name(),
         instance.tenant
     ))

@@ -13,7 +13,7 @@ mod overview;
 mod reports;
 mod state;
 
-pub(crate) use cuts::{cuts_by_resume, keys_by_port};
+pub(crate) use cuts::{KeyChanges, cuts_by_resume, keys_by_port};
 pub use driver::Infiniband;
 pub use exchange::Exchange;
 pub(crate) use keys::{is_free_key, next_key};

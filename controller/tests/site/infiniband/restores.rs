@@ -159,7 +159,7 @@ async fn the_dry_run_says_that_a_quarantine_hides_the_partition_of_an_instance()
     site.member(1, &site.partition("red").await).await;
     site.app.operations().set_quarantine(&Caller::new(Role::Operator, None), &host(1), None).await.unwrap();
     let steps = site.resume_after_restore().await;
-    let is_warning = |step: &&String| step.contains("partition has changed since the backup, which has `red`.");
+    let is_warning = |step: &&String| step.contains("has changed since the backup. The site has `red` for it.");
     assert_eq!(steps.iter().filter(is_warning).count(), 1, "{steps:?}");
 }
 

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use fleet::{
-    IbPartition, IbPartitionId,
+    IbPartition, IbPartitionId, Used,
     infiniband::{Membership, Standing, partition_of},
     network::Claims,
 };
@@ -46,12 +46,8 @@ impl Adoption<'_> {
                 Some(key) => key,
                 None => self.new_key(id, &known).await?,
             };
-            if let Some(holder) = known.iter().find(|partition| partition.pkey == key) {
-                return Err(refusal(format!(
-                    "the InfiniBand key {key} belongs to partition `{}` of {}, and its ports keep that key: the instance \
-                     cannot be adopted until that partition is gone",
-                    holder.metadata.name, holder.tenant
-                )));
+            if let Some(place) = known.iter().position(|partition| partition.pkey == key) {
+                self.remove_former_partition(&known.remove(place)).await?;
             }
             let metadata = forge::Metadata { name: recovered_name(key), ..Default::default() };
             self.steps.push(format!("makes its InfiniBand partition again, as `{}`", metadata.name));
@@ -61,6 +57,35 @@ impl Adoption<'_> {
             self.tx.put_partition(&partition).await?;
             known.push(partition);
         }
+        Ok(())
+    }
+
+    /// Removes the partition that the backup has for the key of a later one. A key is only given out again once its partition is
+    /// gone. Deleting it in the usual way would never end, because that waits until no port has the key.
+    async fn remove_former_partition(&mut self, former: &IbPartition) -> Result<(), OpError> {
+        let (key, name, tenant) = (former.pkey, &former.metadata.name, &former.tenant);
+        let holder = format!("the InfiniBand key {key} belongs to partition `{name}` of {tenant}");
+        let mut reports = self.reports.values().flatten();
+        if let Some(member) = reports.find(|other| asks_for(&other.config, former.id)) {
+            return Err(refusal(format!(
+                "{holder}, which the running instance {} uses. If adapters have moved since the backup, resume with `--force`, \
+                 name them with `sitectl host accept-parts --port`, and adopt again",
+                member.id
+            )));
+        }
+        let stored = self.tx.instances_using(Used::Tenant(tenant)).await?;
+        let mut lasting = stored.iter().filter(|instance| instance.deletion_requested_at.is_none());
+        if let Some(member) = lasting.find(|instance| asks_for(&instance.config, former.id)) {
+            return Err(refusal(format!(
+                "{holder}, which the backup has for instance {}. If that has ended, delete it again. Otherwise run `sitectl \
+                 instance update {} --ib none`. Then adopt again",
+                member.id_and_name(),
+                member.id
+            )));
+        }
+        self.tx.remove_partition(former.id).await?;
+        self.tx.tell_tenant(tenant, format!("partition {name} had been deleted, and is removed again"));
+        self.steps.push(format!("removes partition `{name}` of {tenant}, which has been deleted since the backup"));
         Ok(())
     }
 
@@ -144,6 +169,12 @@ impl Adoption<'_> {
         }
         Ok(keys)
     }
+}
+
+/// Returns true if an instance's config has an interface in a partition.
+fn asks_for(config: &forge::InstanceConfig, partition: IbPartitionId) -> bool {
+    let mut interfaces = config.infiniband.iter().flat_map(|wishes| &wishes.ib_interfaces);
+    interfaces.any(|interface| partition_of(interface) == Some(partition))
 }
 
 /// Returns the name that a partition gets when an adoption makes it again.

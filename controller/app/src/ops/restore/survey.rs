@@ -2,6 +2,7 @@
 
 use fleet::{
     Dpu, Enforced, HeldVersions, HostRecord, SiteCache,
+    infiniband::Standing,
     network::{boot_rules, changes_by_accepting, unconverged},
 };
 use proto::{MachineId, site::UnconfirmedDpu};
@@ -11,7 +12,7 @@ use types::Timestamp;
 use super::holdings::differs_only_by_rollouts;
 use crate::{
     facts::awaits_call_home,
-    infiniband::{LackingKeys, cuts_by_resume, lacking_keys},
+    infiniband::{KeyChanges, LackingKeys, cuts_by_resume, lacking_keys},
     interlocks::{Served, has_instance_ended, has_reported_since, is_instance_gone, lost_hand_over, lost_instance},
     ops::context::Operations,
     power,
@@ -198,8 +199,22 @@ impl Operations {
         let mut survey = Survey::default();
         if let Some(held) = record.numbers_of(&dpu.id).held {
             self.survey_acceptance(&mut survey, site, record, dpu, &held);
+            self.survey_keys(&mut survey, site, record, dpu);
         }
         [survey.openings, survey.cuts].concat()
+    }
+
+    /// Says which partitions the instance joins and leaves once its DPU is accepted. The dry run has lines of its own for that.
+    fn survey_keys(&self, survey: &mut Survey, site: &SiteCache, record: &HostRecord, dpu: &Dpu) {
+        let instance = record.instance.as_ref().filter(|_| !is_instance_gone(record));
+        let Some((instance, standing)) = instance.zip(Standing::of(record, self.queries.switches())) else { return };
+        let KeyChanges { joined, lost } = KeyChanges::of(site, &standing);
+        let whom = format!("instance {} of {}", instance.id_and_name(), instance.tenant);
+        let sentence = |verb: &str, what: String| {
+            types::one_line(&format!("`dpu accept {}` {verb} for {whom}: the InfiniBand {what}", dpu.name))
+        };
+        survey.openings.extend(joined.iter().map(|name| sentence("OPENS", format!("partition `{name}`"))));
+        survey.cuts.extend(lost.iter().map(|key| sentence("cuts", format!("key {key}"))));
     }
 
     fn survey_acceptance(
