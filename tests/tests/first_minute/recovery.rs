@@ -215,6 +215,7 @@ async fn an_adoption_takes_the_key_of_a_partition_that_was_deleted_since_the_bac
     dry_run_with(&site, "instances that are not in the backup: 1").await?;
     let (is_adopted, said) = site.sitectl("instance adopt --all --yes")?;
     assert!(!is_adopted && said.contains("(moved). If that has ended"), "{said}");
+    dry_run_with(&site, "--ib other`").await?;
     site.must("instance update moved --ib other")?;
     let said = site.must("instance adopt --all --yes")?;
     assert!(said.contains("removes partition `former` of acme"), "{said}");
@@ -222,6 +223,31 @@ async fn an_adoption_takes_the_key_of_a_partition_that_was_deleted_since_the_bac
     reach(&site, "new", "ready", &[]).await?;
     let partitions = site.must("ib list")?;
     assert!(partitions.contains("recovered-0x110") && !partitions.contains("former"), "{partitions}");
+    Ok(())
+}
+
+#[tokio::test]
+async fn the_advice_for_an_address_of_an_ended_instance_leads_to_the_adoption() -> Result<()> {
+    let mut site = DevSite::start(&["--hosts", "4"]).await?;
+    site.must("instance create old --host host-3 --vpc blue")?;
+    reach(&site, "old", "ready", &[]).await?;
+    site.must(&format!("backup create monday --config {}", site.directory().join("site-controller.toml").display()))?;
+    site.must("instance delete old --yes --wait")?;
+    site.must("instance create new --host host-4 --vpc blue")?;
+    reach(&site, "new", "ready", &[]).await?;
+    restore_monday(&mut site).await?;
+
+    dry_run_with(&site, "instances that are not in the backup: 1").await?;
+    dry_run_with(&site, "(old) of acme has ended since the backup").await?;
+    let (is_adopted, said) = site.sitectl("instance adopt --all --yes")?;
+    assert!(!is_adopted && said.contains("delete it, quarantine host-3, accept the DPUs there"), "{said}");
+    for line in ["instance delete old --yes", "dpu quarantine host-3 --yes", "dpu accept host-3-dpu0 --yes", "resume --force"] {
+        site.must(line)?;
+    }
+    until("the adoption", PATIENCE_SECS, async || Ok(site.sitectl("instance adopt --all --yes")?.0.then_some(())))
+        .await?;
+    reach(&site, "new", "ready", &[]).await?;
+    site.must("dpu quarantine host-3 --clear")?;
     Ok(())
 }
 

@@ -2,11 +2,12 @@
 
 use std::collections::{BTreeSet, HashMap};
 
-use fleet::{SiteCache, infiniband::Standing};
+use fleet::{HostRecord, SiteCache, infiniband::Standing};
 use proto::fabric::FabricStatus;
 use types::infiniband::{KeyPool, PKey};
 
 use super::contested::{Member, members};
+use crate::interlocks::is_instance_gone;
 
 /// Returns the keys of the pool that the fabric shows on each port, by its GUID.
 pub(crate) fn keys_by_port(report: &FabricStatus, pool: KeyPool) -> HashMap<u64, Vec<PKey>> {
@@ -29,9 +30,10 @@ pub(crate) fn cuts_by_resume(site: &SiteCache, switches: &rules::Site, report: &
             for key in keys_by_port.remove(&port.guid.number()).unwrap_or_default() {
                 if asked.as_ref().is_none_or(|partition| partition.pkey != key) {
                     let host = &record.host.name;
-                    cuts.insert(format!(
-                        "{host} loses the InfiniBand key {key} after the resume, once its DPU is confirmed or accepted"
-                    ));
+                    let remedy = remedy(site, &record, key).unwrap_or_default();
+                    cuts.insert(types::one_line(&format!(
+                        "{host} loses the InfiniBand key {key} after the resume, once its DPU is confirmed or accepted{remedy}"
+                    )));
                 }
             }
         }
@@ -40,6 +42,14 @@ pub(crate) fn cuts_by_resume(site: &SiteCache, switches: &rules::Site, report: &
         cuts.insert(format!("`resume` takes the InfiniBand key {key} from ports that are not in the backup"));
     }
     cuts
+}
+
+/// Says how the instance of a host keeps a key, if its tenant has a partition with that key.
+fn remedy(site: &SiteCache, record: &HostRecord, key: PKey) -> Option<String> {
+    let instance = record.instance.as_ref().filter(|_| !is_instance_gone(record))?;
+    let mut partitions = site.partitions.all().into_iter();
+    let partition = partitions.find(|one| one.pkey == key && one.tenant == instance.tenant && !one.is_terminating)?;
+    Some(format!(", unless you run `sitectl instance update {} --ib {}`", instance.id, partition.metadata.name))
 }
 
 /// What changes on InfiniBand when a host's ports get the partitions that its stored instance asks for.

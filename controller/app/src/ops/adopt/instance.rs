@@ -95,10 +95,16 @@ impl Adoption<'_> {
                 return Err(refusal(format!("DPU {dpu} uses its address {address} too")));
             }
             if let Some(held) = self.tx.address(address).await? {
+                let owner = match held.owner.parse() {
+                    Ok(id) => self.tx.instance(id).await?,
+                    Err(_) => None,
+                };
+                let host = owner.and_then(|instance| self.cache.host(&instance.host));
                 return Err(refusal(format!(
-                    "the backup has its address {address} for {}. If that instance has ended, delete it, accept its \
-                     DPUs, resume with `--force`, and adopt once it is gone",
-                    held.owner
+                    "the backup has its address {address} for {}. If that instance has ended, delete it, quarantine {}, accept \
+                     the DPUs there, resume with `--force`, and adopt once it is gone. Then clear that quarantine",
+                    held.owner,
+                    host.as_ref().map_or("its host", |record| &record.host.name)
                 )));
             }
             let is_loopback = reported.ports.iter().any(|port| port.vrf_loopback == Some(address));

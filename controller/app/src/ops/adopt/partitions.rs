@@ -78,9 +78,11 @@ impl Adoption<'_> {
         if let Some(member) = lasting.find(|instance| asks_for(&instance.config, former.id)) {
             return Err(refusal(format!(
                 "{holder}, which the backup has for instance {}. If that has ended, delete it again. Otherwise run `sitectl \
-                 instance update {} --ib none`. Then adopt again",
+                 instance update {} --ib none`. Then adopt again. If it uses that key today, give it `{}` right \
+                 after that, since it has no InfiniBand in between unless the site is paused",
                 member.id_and_name(),
-                member.id
+                member.id,
+                recovered_name(key)
             )));
         }
         self.tx.remove_partition(former.id).await?;

@@ -25,7 +25,8 @@ use crate::{
 };
 
 /// A paused site deletes no VPC.
-const IF_DELETED: &str = "If that was deleted after the backup, resume with `--force`, delete it again, and adopt then";
+const IF_DELETED: &str = "If that was deleted after the backup, resume with `--force`, delete it and its instances \
+    again, and adopt once it is gone. It stays until you have quarantined the hosts of those instances, and accepted their DPUs";
 
 impl<'a> Adoption<'a> {
     /// Returns the VPC of each reported port, in their order.

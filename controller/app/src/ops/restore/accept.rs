@@ -197,8 +197,8 @@ async fn check_no_rival(tx: &mut Tx, record: &HostRecord) -> Result<(), OpError>
     let Some(rival) = rivals.into_iter().find(|rival| record.dpu(rival).is_none()) else { return Ok(()) };
     let rival = dpu_name(tx, &rival).await?;
     Err(OpError::FailedPrecondition(format!(
-        "instance {} would get an address or a VNI that DPU {rival} still uses: accept that DPU first and wait for its \
-         report, or quarantine {}",
+        "instance {} would get an address or a VNI that DPU {rival} still uses: quarantine {}, and accept again. If \
+         {rival} has no instance to adopt, you can instead accept that DPU first and wait for its report",
         instance.id, record.host.name
     )))
 }
