@@ -241,7 +241,9 @@ async fn the_advice_for_an_address_of_an_ended_instance_leads_to_the_adoption() 
     dry_run_with(&site, "(old) of acme has ended since the backup").await?;
     let (is_adopted, said) = site.sitectl("instance adopt --all --yes")?;
     assert!(!is_adopted && said.contains("delete it, quarantine host-3, accept the DPUs there"), "{said}");
-    for line in ["instance delete old --yes", "dpu quarantine host-3 --yes", "dpu accept host-3-dpu0 --yes", "resume --force"] {
+    for line in
+        ["instance delete old --yes", "dpu quarantine host-3 --yes", "dpu accept host-3-dpu0 --yes", "resume --force"]
+    {
         site.must(line)?;
     }
     until("the adoption", PATIENCE_SECS, async || Ok(site.sitectl("instance adopt --all --yes")?.0.then_some(())))
