@@ -116,7 +116,7 @@ impl FaultWriter {
             after.take_serials(&shown);
             if after == before { None } else { Some(after) }
         };
-        if reading.is_off || changed_ports(record).is_none() {
+        if reading.is_off || shown.is_empty() || changed_ports(record).is_none() {
             return Ok(());
         }
         let Some(mut tx) = self.begin(record, None).await? else { return Ok(()) };

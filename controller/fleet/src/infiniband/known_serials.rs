@@ -13,9 +13,9 @@ const MAX_FORMER: usize = 16;
 pub(super) struct AdapterSerials {
     /// The host is expected to have these.
     pub(super) known: Vec<String>,
-    /// The BMC has been read without any serial number, and no later listing has become the norm yet.
-    #[serde(skip_serializing_if = "Not::not")]
-    pub(super) was_unlisted: bool,
+    /// The first reading has brought these of them, and they are yet to be compared with those of other hosts.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) uncompared: Vec<String>,
     /// The last reading lacks these of them.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(super) lost: Vec<String>,
@@ -49,7 +49,25 @@ pub(super) struct AdapterSerials {
 impl AdapterSerials {
     /// Returns true if no serial number has been read since the last inventory that showed a change.
     pub(super) fn is_empty(&self) -> bool {
-        self.known.is_empty() && self.former.is_empty()
+        self.known.is_empty() && self.former.is_empty() && self.new.is_empty()
+    }
+
+    /// Makes a first reading the norm. Some BMCs show the same text for every adapter, and an upgrade must not take that for
+    /// a move. So a serial number is compared with other hosts only if it tells the adapters of its own host apart.
+    pub(super) fn take_first_reading(&mut self, shown: Vec<String>, has_several_adapters: bool) {
+        if has_several_adapters {
+            let is_unique = |serial: &&String| shown.iter().filter(|other| other == serial).count() == 1;
+            self.uncompared = shown.iter().filter(is_unique).cloned().collect();
+        }
+        self.known = shown;
+    }
+
+    /// Ends the comparison of the first reading. Those of its serial numbers that are `foreign` count as new instead of known.
+    pub(super) fn end_first_comparison(&mut self, foreign: &[String]) {
+        self.uncompared.clear();
+        self.known = without(&self.known, foreign);
+        self.new.extend(without(foreign, &self.lost));
+        self.lost = without(&self.lost, foreign);
     }
 
     /// Stores how a reading differs from the known serial numbers.
@@ -90,12 +108,9 @@ impl AdapterSerials {
     pub(super) fn accept_reading(&mut self) {
         self.give_up(&self.lost.clone());
         self.gained.retain(|serial| self.known.contains(serial));
-        if !self.was_unlisted {
-            self.gained.extend_from_slice(&self.new);
-        }
+        self.gained.extend_from_slice(&self.new);
         self.known.append(&mut self.new);
         self.known.sort();
-        self.was_unlisted &= self.known.is_empty();
     }
 
     /// Stops expecting the serial numbers that have come to another host, in which an operator has placed an adapter of this one.

@@ -23,6 +23,8 @@ use super::{cabling::Cabling, place::Doubt, port::Port, ports::HostPorts};
 /// Some BMCs show the same text for every adapter, so a serial number that more hosts are known to have says nothing. Two can
 /// know a real one, if an operator has answered for its new host and not yet for its former one.
 const MAX_OWNERS: usize = 2;
+/// Nor does one that more BMCs show. A few can show a real one, since a host that is off keeps its last reading.
+const MAX_SHOWING: usize = 4;
 
 /// The hosts of each serial number that is new or lost in some host, or that a host in doubt is known to have.
 #[derive(Debug, Default)]
@@ -47,14 +49,8 @@ impl MovedAdapters {
         let mut all = HashMap::<String, Holders>::new();
         for (_, host) in hosts.clone() {
             let disputed = if host.has_doubt() { &host.serials.known } else { &host.serials.lost };
-            all.extend(
-                host.serials
-                    .new
-                    .iter()
-                    .chain(disputed)
-                    .chain(&host.serials.awaited)
-                    .map(|serial| (serial.clone(), Holders::default())),
-            );
+            let unsettled = [&host.serials.new, &host.serials.awaited, &host.serials.uncompared, disputed];
+            all.extend(unsettled.into_iter().flatten().map(|serial| (serial.clone(), Holders::default())));
         }
         if all.is_empty() {
             return Self::default();
@@ -76,12 +72,15 @@ impl MovedAdapters {
                 }
             }
         }
-        all.retain(|_, holders| holders.owners.len() <= MAX_OWNERS);
+        all.retain(|_, holders| holders.owners.len() <= MAX_OWNERS && holders.shown_by.len() <= MAX_SHOWING);
         Self(all)
     }
 
     /// Raises and ends the doubts of the host `name`, and lets it keep the new adapters that no other host misses.
     pub fn judge(&self, name: &str, host: &mut HostPorts, is_on: impl Fn() -> bool, cabling: &Cabling, now: Timestamp) {
+        let foreign = self.in_other_hosts(name, &host.serials.uncompared, |holders| &holders.owners);
+        host.serials.end_first_comparison(&Vec::from_iter(foreign.into_iter().map(|(serial, _)| serial.clone())));
+
         let mut missed = self.in_other_hosts(name, &host.serials.known, |holders| &holders.new_in);
         // The other host may still be known to have an adapter that has returned to it.
         let unshown = [&host.serials.lost[..], &host.serials.awaited].concat();

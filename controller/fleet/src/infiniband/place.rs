@@ -239,7 +239,7 @@ impl Place {
                 format!("may be in {seen_in}, whose BMC has shown this host's adapter {serial}")
             }
             Doubt::Received { received, from } => {
-                format!("may be in another machine, as the BMC has shown the adapter {received} of {from} in place of one without a serial number")
+                format!("may be in another machine, as the BMC has shown the adapter {received} of {from}, and not which one it replaces")
             }
             Doubt::Restored { lacked } => {
                 format!("may be in another machine, as it had lost the key {lacked} before the site was restored")

@@ -35,20 +35,10 @@ impl HostPorts {
         let mut shown = Vec::from_iter(reading.iter().flatten().take(MAX_ADAPTERS).cloned());
         shown.sort();
         if self.serials.is_empty() {
-            self.serials.was_unlisted |= shown.is_empty();
-            if !self.serials.was_unlisted {
-                if !self.has_doubt() {
-                    self.serials.known = shown;
-                }
-                return;
-            }
-            // Other hosts may have known these for long, so they count as new. A repeated text identifies no adapter.
             if !self.has_doubt() {
-                let is_repeated = |serial: &&String| shown.iter().filter(|other| other == serial).count() > 1;
-                self.serials.known = shown.iter().filter(is_repeated).cloned().collect();
+                let has_several_adapters = self.adapters_where(|_| true).len() > 1;
+                self.serials.take_first_reading(shown, has_several_adapters);
             }
-        }
-        if reading.is_empty() {
             return;
         }
         self.serials.take_reading(&shown);

@@ -260,12 +260,7 @@ fn another_hosts_bmc_raises_a_doubt_only_where_the_fabric_does_not_explain_the_m
 
 /// Has a host's BMC show these serial numbers, and the site read the fabric. Returns which hosts then have an alert.
 fn alerts_after(rack: &mut Rack, at: usize, serials: &[&str]) -> [bool; 2] {
-    let mut reading = Vec::from_iter(serials.iter().map(|serial| Some((*serial).to_owned())));
-    // A reading without any adapter is ignored, so the host keeps one that has no serial number.
-    if reading.is_empty() {
-        reading.push(None);
-    }
-    rack.hosts[at].take_serials(&reading);
+    rack.hosts[at].take_serials(&Vec::from_iter(serials.iter().map(|serial| Some((*serial).to_owned()))));
     rack.survey();
     [0, 1].map(|at| rack.has_alert(at))
 }

@@ -244,7 +244,6 @@ fn an_accepted_adapter_loses_its_key_when_it_is_back_in_a_host_that_never_showed
 fn a_bmc_that_begins_to_list_adapters_raises_a_doubt_only_for_those_of_other_hosts() {
     let mut row = Row::new(None);
     row.hosts[0].serials = AdapterSerials::default();
-    row.hosts[0].take_serials(&[]);
 
     let unmoved = row.clone().after(&[Read(0)]);
     assert_eq!([0, 1, 2].map(|slot| unmoved.key_of(slot)), [Some(0), Some(0), Some(1)]);
@@ -254,6 +253,17 @@ fn a_bmc_that_begins_to_list_adapters_raises_a_doubt_only_for_those_of_other_hos
     assert_eq!([0, 2].map(|slot| moved.key_of(slot)), [None, None]);
     let answered = moved.after(&[Read(1), NameAll(0), NameAll(1), NameAll(0)]);
     assert_eq!([0, 1, 2, 3].map(|slot| answered.key_of(slot)), [0, 0, 1, 1].map(Some));
+}
+
+#[test]
+fn first_readings_that_have_one_text_for_every_adapter_cut_no_port_off() {
+    let mut row = Row::new(None);
+    for host in 0..3 {
+        row.hosts[host].serials = AdapterSerials::default();
+        row.hosts[host].take_serials(&[Some("SERIAL".to_owned()), Some("SERIAL".to_owned())]);
+        survey_of(&mut row.hosts, &[(1, 1), (2, 2), (3, 3), (4, 4), (5, 5), (6, 6)]);
+    }
+    assert!((0..ALL_SLOTS).all(|slot| row.key_of(slot) == Some(slot / 2)));
 }
 
 #[test]
