@@ -15,6 +15,7 @@ use crate::{
     connect::Controller,
     failure::Failure,
     filter::HostFilter,
+    infiniband::joined_partitions,
     instance::{Consent, Target},
     output::{Format, Listing, ago, fields, table},
 };
@@ -141,7 +142,10 @@ pub(crate) async fn run(command: DpuCommand, mut controller: Controller, format:
                                 "the site no longer has a quarantine for {host}, whose fenced DPU keeps what it runs"
                             )
                         }
-                        Ok(_) => format!("the DPUs of {host} permit its traffic again once they have applied it"),
+                        Ok(_) => {
+                            let joined = joined_partitions(&mut controller, id.as_str()).await;
+                            format!("the DPUs of {host} permit its traffic again once they have applied it{joined}")
+                        }
                         Err(error) => {
                             format!("your quarantine of {host} has ended, but the host cannot be read: {error}")
                         }

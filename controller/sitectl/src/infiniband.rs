@@ -110,6 +110,19 @@ async fn fabric(controller: &mut Controller, host: String) -> Result<Fabric, Fai
     Ok(controller.site.get_fabric(GetFabricRequest { host }).await.map_err(failure)?.into_inner())
 }
 
+/// Names the partitions that a host's ports join when its quarantine ends. After a restore, those may be outdated. The text is
+/// empty if there are none, or the site has no fabric.
+pub(crate) async fn joined_partitions(controller: &mut Controller, host: &str) -> String {
+    let ports = fabric(controller, host.to_owned()).await.map(|fabric| fabric.ports).unwrap_or_default();
+    let mut names = Vec::from_iter(ports.into_iter().map(|port| port.partition).filter(|name| !name.is_empty()));
+    names.sort();
+    names.dedup();
+    if names.is_empty() {
+        return String::new();
+    }
+    types::one_line(&format!(", and its InfiniBand ports join `{}`", names.join("`, `")))
+}
+
 /// The partitions that the caller sees. Tenants may not read the fabric, and get them without their ports.
 async fn partitions(controller: &mut Controller) -> Result<Vec<FabricPartition>, Failure> {
     let failure = controller.failure();

@@ -217,6 +217,11 @@ async fn an_adoption_takes_the_key_of_a_partition_that_was_deleted_since_the_bac
     assert!(!is_adopted && said.contains("(moved). If that has ended"), "{said}");
     dry_run_with(&site, "--ib other`").await?;
     site.must("instance update moved --ib other")?;
+    until("the ports to read as members", PATIENCE_SECS, async || {
+        let said = site.must("ib status host-3")?;
+        Ok((said.contains("member") && !said.contains("leaving") && !said.contains("joining")).then_some(()))
+    })
+    .await?;
     let said = site.must("instance adopt --all --yes")?;
     assert!(said.contains("removes partition `former` of acme"), "{said}");
     site.must("resume --force")?;
@@ -262,9 +267,9 @@ async fn a_fenced_dpu_says_which_partition_its_acceptance_opens_and_which_key_it
     reach(&site, "moved", "ready", &[]).await?;
     site.must(&format!("backup create monday --config {}", site.directory().join("site-controller.toml").display()))?;
     // The end of a quarantine gives the DPU a newer version, which a change of the partition need not.
-    for line in ["instance update moved --ib other", "dpu quarantine host-3 --yes", "dpu quarantine host-3 --clear"] {
-        site.must(line)?;
-    }
+    site.must("instance update moved --ib other")?;
+    site.must("dpu quarantine host-3 --yes")?;
+    assert!(site.must("dpu quarantine host-3 --clear")?.contains("its InfiniBand ports join `other`"));
     reach(&site, "moved", "ready", &[]).await?;
     restore_monday(&mut site).await?;
 

@@ -61,7 +61,9 @@ use crate::{
     change::ChangeContext,
     driver::{Needs, PassError, Schedule, StaticDriver},
     facts,
-    interlocks::{Custody, Doubt, Unreadable, has_reported_since, is_quarantine_for_fenced, unknown_tenant_risk},
+    interlocks::{
+        Custody, Doubt, Unreadable, has_reported_since, is_instance_gone, is_quarantine_for_fenced, unknown_tenant_risk,
+    },
     rule_packs::RulePacks,
 };
 
@@ -253,9 +255,11 @@ impl Infiniband {
 
         let mut next = standing.stored.clone();
         for port in next.ports.iter_mut().filter(|port| port.taken_by.is_none()) {
-            if !keeps_keys {
-                let asked = if is_member && !port.place.is_in_doubt() { standing.asked.get(&port.guid) } else { None };
-                let partition = asked.and_then(|id| cache.partitions.get(&id.to_string()).pop());
+            let asked = if is_member && !port.place.is_in_doubt() { standing.asked.get(&port.guid) } else { None };
+            let partition = asked.and_then(|id| cache.partitions.get(&id.to_string()).pop());
+            // A port that has its partition's key already is shown as a member, even while nothing may be changed.
+            let has_its_key = partition.as_ref().is_some_and(|partition| port.surplus.contains(&partition.pkey));
+            if !keeps_keys || (has_its_key && !is_instance_gone(&record)) {
                 port.want(partition.as_deref().map(Membership::of), now);
             }
             if let Some(reading) = readings.get(&port.guid.number()) {

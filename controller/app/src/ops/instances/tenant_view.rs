@@ -42,8 +42,12 @@ pub(super) fn tenant_view(
     let pending = pending.or_else(|| unconfirmed_service(&instance, record));
     let infiniband = interface_status(&instance, record, queries.switches());
     let is_unconfirmed = infiniband.as_ref().is_some_and(|status| status.configs_synced == sync(false));
-    let pending =
-        pending.or_else(|| is_unconfirmed.then(|| "InfiniBand has not confirmed the configuration yet".to_owned()));
+    let why_unconfirmed = if record.is_cut_off_by_quarantine() {
+        "its InfiniBand ports are kept out of their partitions"
+    } else {
+        "InfiniBand has not confirmed the configuration yet"
+    };
+    let pending = pending.or_else(|| is_unconfirmed.then(|| why_unconfirmed.to_owned()));
     let ib_config_version = infiniband.as_ref().map(|_| instance.config_version.to_string()).unwrap_or_default();
     let (interfaces, other_interfaces) = interface_statuses(&instance, record, vpcs, is_due);
     let (state, mut details) = tenant_state(record, queries, pending.as_deref());
