@@ -219,7 +219,8 @@ async fn an_adoption_takes_the_key_of_a_partition_that_was_deleted_since_the_bac
     site.must("instance update moved --ib other")?;
     until("the ports to read as members", PATIENCE_SECS, async || {
         let said = site.must("ib status host-3")?;
-        Ok((said.contains("member") && !said.contains("leaving") && !said.contains("joining")).then_some(()))
+        let members = said.lines().filter(|line| line.starts_with("host-3") && line.contains(" member "));
+        Ok((members.count() == 8).then_some(()))
     })
     .await?;
     let said = site.must("instance adopt --all --yes")?;

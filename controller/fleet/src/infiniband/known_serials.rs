@@ -1,6 +1,10 @@
 //! Stores which serial numbers a host's adapters are expected to have, and how its BMC's last reading differs from that.
 
-use std::{collections::BTreeSet, mem, ops::Not};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    mem,
+    ops::Not,
+};
 
 use serde::{Deserialize, Serialize};
 
@@ -25,9 +29,10 @@ pub(super) struct AdapterSerials {
     /// Another host's BMC has contradicted that reading since it was taken.
     #[serde(skip_serializing_if = "Not::not")]
     pub(super) is_outdated: bool,
-    /// An operator or an inventory has said that the host has these, whatever another host's BMC shows.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub(super) vouched: Vec<String>,
+    /// An operator or an inventory has said that the host has these. That word outweighs so many BMCs of other hosts: those that
+    /// showed the serial number at the time, and still do.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub(super) vouched: BTreeMap<String, usize>,
     /// The host has had these since its last inventory, the latest first. They may turn up in another host only later.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(super) former: Vec<String>,
@@ -41,6 +46,9 @@ pub(super) struct AdapterSerials {
     /// that an adapter has moved between the two.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(super) awaited: Vec<String>,
+    /// These of the known ones have just been accepted here. Any other host that is known to have one has to give it up.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) claimed: Vec<String>,
     /// These of the known ones have come since that inventory.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(super) gained: Vec<String>,
@@ -78,7 +86,7 @@ impl AdapterSerials {
         if !self.new.is_empty() {
             self.awaited.clear();
         }
-        self.vouched.retain(|serial| shown.contains(serial) || self.awaited.contains(serial));
+        self.vouched.retain(|serial, _| shown.contains(serial) || self.awaited.contains(serial));
     }
 
     /// Returns true if the known serial numbers are surely those of the listed ports, so that the BMC can end a doubt. After an
@@ -109,17 +117,9 @@ impl AdapterSerials {
         self.give_up(&self.lost.clone());
         self.gained.retain(|serial| self.known.contains(serial));
         self.gained.extend_from_slice(&self.new);
+        self.claimed.extend_from_slice(&self.new);
         self.known.append(&mut self.new);
         self.known.sort();
-    }
-
-    /// Stops expecting the serial numbers that have come to another host, in which an operator has placed an adapter of this one.
-    /// Such an adapter is then new here if it comes back, even if this host's BMC has never shown that it was away.
-    pub(super) fn pass_on_to(&mut self, other: &Self) {
-        let has_come = |serial: &String| other.new.contains(serial) || other.gained.contains(serial);
-        let is_there =
-            |serial: &&String| has_come(serial) || (self.lost.contains(serial) && other.known.contains(serial));
-        self.give_up(&Vec::from_iter(self.known.iter().filter(is_there).cloned()));
     }
 
     /// Notes that an adapter of `other` may be here. Until the BMC shows it, only `other` knows its serial number.
@@ -128,12 +128,16 @@ impl AdapterSerials {
             let candidates = other.lost.iter().chain(&other.former).filter(|serial| !self.known.contains(serial));
             self.awaited.splice(..0, Vec::from_iter(candidates.cloned()));
             self.awaited.truncate(MAX_FORMER);
+            // One that another host shows already is not the adapter that the operator has meant.
+            self.vouched.append(&mut vouch_for(&self.awaited));
         }
     }
 
-    fn give_up(&mut self, serials: &[String]) {
+    /// Stops expecting these serial numbers, so that they are new here if they come back.
+    pub(super) fn give_up(&mut self, serials: &[String]) {
         self.known = without(&self.known, serials);
         self.lost = without(&self.lost, serials);
+        self.claimed = without(&self.claimed, serials);
         self.former.splice(..0, serials.iter().cloned());
         self.former.truncate(MAX_FORMER);
     }
@@ -143,7 +147,7 @@ impl AdapterSerials {
     pub(super) fn follow_inventory(&mut self, has_same_guids: bool) {
         let before = mem::take(self);
         if has_same_guids && before.new.is_empty() && !before.is_repaired {
-            *self = Self { vouched: before.known.clone(), former: Vec::new(), gained: Vec::new(), ..before };
+            *self = Self { vouched: vouch_for(&before.known), former: Vec::new(), gained: Vec::new(), ..before };
         }
     }
 
@@ -151,8 +155,13 @@ impl AdapterSerials {
     /// the next change is noticed too.
     pub(super) fn confirm(&mut self) {
         self.accept_reading();
-        self.vouched = [&self.known[..], &self.awaited].concat();
+        self.vouched = vouch_for(&[&self.known[..], &self.awaited].concat());
     }
+}
+
+/// Returns a new word for these serial numbers. It outweighs any number of BMCs until the next comparison has counted them.
+fn vouch_for(serials: &[String]) -> BTreeMap<String, usize> {
+    serials.iter().map(|serial| (serial.clone(), usize::MAX)).collect()
 }
 
 /// Returns the entries that are left when each of `others` has cancelled one that is equal.

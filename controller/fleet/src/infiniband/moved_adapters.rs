@@ -13,12 +13,12 @@
 
 use std::{
     collections::{BTreeSet, HashMap},
-    slice,
+    mem, slice,
 };
 
 use types::Timestamp;
 
-use super::{cabling::Cabling, place::Doubt, port::Port, ports::HostPorts};
+use super::{cabling::Cabling, known_serials::AdapterSerials, place::Doubt, port::Port, ports::HostPorts};
 
 /// Some BMCs show the same text for every adapter, so a serial number that more hosts are known to have says nothing. Two can
 /// know a real one, if an operator has answered for its new host and not yet for its former one.
@@ -35,6 +35,8 @@ pub struct MovedAdapters(HashMap<String, Holders>);
 struct Holders {
     /// These are known to have it.
     owners: BTreeSet<String>,
+    /// It has just been accepted in these of them.
+    claimants: BTreeSet<String>,
     /// These were known to have it until an operator's answer.
     former_owners: BTreeSet<String>,
     /// The last readings of these show it.
@@ -49,7 +51,8 @@ impl MovedAdapters {
         let mut all = HashMap::<String, Holders>::new();
         for (_, host) in hosts.clone() {
             let disputed = if host.has_doubt() { &host.serials.known } else { &host.serials.lost };
-            let unsettled = [&host.serials.new, &host.serials.awaited, &host.serials.uncompared, disputed];
+            let serials = &host.serials;
+            let unsettled = [&serials.new, &serials.awaited, &serials.uncompared, &serials.claimed, disputed];
             all.extend(unsettled.into_iter().flatten().map(|serial| (serial.clone(), Holders::default())));
         }
         if all.is_empty() {
@@ -63,6 +66,7 @@ impl MovedAdapters {
                 let is_new = serials.new.contains(serial);
                 let roles = [
                     (is_known, &mut holders.owners),
+                    (serials.claimed.contains(serial), &mut holders.claimants),
                     (serials.former.contains(serial), &mut holders.former_owners),
                     (is_new || (is_known && !serials.lost.contains(serial)), &mut holders.shown_by),
                     (is_new, &mut holders.new_in),
@@ -78,19 +82,20 @@ impl MovedAdapters {
 
     /// Raises and ends the doubts of the host `name`, and lets it keep the new adapters that no other host misses.
     pub fn judge(&self, name: &str, host: &mut HostPorts, is_on: impl Fn() -> bool, cabling: &Cabling, now: Timestamp) {
-        let foreign = self.in_other_hosts(name, &host.serials.uncompared, |holders| &holders.owners);
-        host.serials.end_first_comparison(&Vec::from_iter(foreign.into_iter().map(|(serial, _)| serial.clone())));
-
+        self.settle_owners(name, &mut host.serials);
         let mut missed = self.in_other_hosts(name, &host.serials.known, |holders| &holders.new_in);
         // The other host may still be known to have an adapter that has returned to it.
         let unshown = [&host.serials.lost[..], &host.serials.awaited].concat();
         let lost = self.in_other_hosts(name, &unshown, |holders| &holders.shown_by);
         missed.extend(Vec::from_iter(lost.into_iter().filter(|one| missed.iter().all(|other| other.0 != one.0))));
-        host.serials.vouched.retain(|vouched| missed.iter().any(|(serial, _)| *serial == vouched));
+        host.serials.vouched.retain(|vouched, outweighed| {
+            let before = mem::replace(outweighed, self.count_other_showing(name, vouched));
+            *outweighed <= before && missed.iter().any(|(serial, _)| *serial == vouched)
+        });
         if self.in_other_hosts(name, &host.serials.known, |holders| &holders.shown_by).is_empty() {
             host.end_doubts_of_returned_adapters();
         }
-        missed.retain(|(serial, _)| !host.serials.vouched.contains(serial));
+        missed.retain(|(serial, _)| !host.serials.vouched.contains_key(*serial));
         if let Some(&(serial, other)) = missed.first()
             && !host.does_fabric_explain(missed.len(), is_on(), cabling)
         {
@@ -125,6 +130,23 @@ impl MovedAdapters {
             host.serials.accept_reading();
         }
         self.follow_further_moves(name, host);
+    }
+
+    /// Leaves each serial number with one owner: the host in which it was accepted last, or else the one that showed it first.
+    /// It is then new in any other host that shows it, even in one whose BMC has never shown that it was away.
+    fn settle_owners(&self, name: &str, serials: &mut AdapterSerials) {
+        let only_serials =
+            |found: Vec<(&String, &String)>| Vec::from_iter(found.into_iter().map(|(serial, _)| serial.clone()));
+        let foreign = self.in_other_hosts(name, &serials.uncompared, |holders| &holders.owners);
+        serials.end_first_comparison(&only_serials(foreign));
+        let claimed_elsewhere = self.in_other_hosts(name, &serials.known, |holders| &holders.claimants);
+        serials.give_up(&only_serials(claimed_elsewhere));
+        serials.claimed = only_serials(self.in_other_hosts(name, &serials.claimed, |holders| &holders.owners));
+    }
+
+    /// Counts the hosts other than `name` whose last readings show a serial number.
+    fn count_other_showing(&self, name: &str, serial: &str) -> usize {
+        self.0.get(serial).map_or(0, |holders| holders.shown_by.iter().filter(|other| *other != name).count())
     }
 
     /// Returns those of the serial numbers that have another host than `name` in a role, each with such a host.

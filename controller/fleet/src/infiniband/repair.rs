@@ -151,7 +151,6 @@ impl HostPorts {
             self.serials.await_from(&former_host.serials);
             // The displaced adapter may have gone the other way, and this host may forget its GUID before it is named there.
             former_host.serials.await_from(&self.serials);
-            former_host.serials.pass_on_to(&self.serials);
             former_host.exchange_cable(guid, cable, &old);
         }
         self.note_replacement(&old, guid);

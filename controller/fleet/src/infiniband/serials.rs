@@ -76,9 +76,12 @@ impl HostPorts {
     pub(super) fn doubt_replaced_adapters(&mut self, is_on_fabric: impl Fn(&Port) -> bool) {
         let Some(replaced) = self.serials.replaced().first() else { return };
         let linked = self.adapters_where(Port::was_linked);
-        let seemingly_in_place =
-            self.adapters_where(|port| port.is_own() && is_on_fabric(port) && !self.is_seen_in_other_host(port));
-        if linked.difference(&seemingly_in_place).count() >= self.serials.lost.len() {
+        let explains_no_loss = self.adapters_where(|port| {
+            // The serial number of an adapter that was accepted elsewhere may have been written off already.
+            let is_written_off = port.is_given_up && !self.serials.former.is_empty();
+            is_written_off || (port.is_own() && is_on_fabric(port) && !self.is_seen_in_other_host(port))
+        });
+        if linked.difference(&explains_no_loss).count() >= self.serials.lost.len() {
             return;
         }
         for port in self.ports.iter_mut().filter(|port| port.is_own()) {

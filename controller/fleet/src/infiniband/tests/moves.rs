@@ -109,6 +109,11 @@ impl Row {
         self.key_of(slot).is_some_and(|host| host != slot / 2)
     }
 
+    /// Returns true if the adapter in a slot has another host's key, although it has a serial number.
+    fn misses_move_to(&self, slot: usize) -> bool {
+        self.has_key_of_other_host(slot) && Some(self.adapters[slot]) != self.unnamed
+    }
+
     fn is_read(&self, host: usize) -> bool {
         self.adapters[2 * host..][..2] == self.read[2 * host..][..2]
     }
@@ -138,7 +143,7 @@ fn random_steps(seed: u64) -> Vec<Step> {
     (0..12).map(|_| step()).collect()
 }
 
-/// Says what is wrong once all BMCs are read after these steps, or once the operator has then named every adapter.
+/// Says what is wrong after a reading among these steps, once all BMCs are read after them, or once the operator has then named every adapter.
 ///
 /// The manual excepts an adapter without a serial number, and one that is moved, accepted and moved again between two readings. So a swap is left out while one
 /// of its hosts has got an answer that no reading has caught up with.
@@ -154,11 +159,14 @@ fn fault_after(steps: &[Step], unnamed: Option<u64>) -> Option<String> {
             NameAll(host) => has_early_answer[host] |= !row.is_read(host),
         }
         row = row.after(&[*step]);
+        if let Read(host) = *step
+            && let Some(slot) = [2 * host, 2 * host + 1].into_iter().find(|slot| row.misses_move_to(*slot))
+        {
+            return Some(format!("slot {slot} has another host's key right after its reading"));
+        }
     }
     row = row.after(&[0, 1, 2].map(Read));
-    if let Some(slot) =
-        (0..ALL_SLOTS).find(|slot| row.has_key_of_other_host(*slot) && Some(row.adapters[*slot]) != unnamed)
-    {
+    if let Some(slot) = (0..ALL_SLOTS).find(|slot| row.misses_move_to(*slot)) {
         return Some(format!("slot {slot} has another host's key"));
     }
     // An answer for one host can put a port of another in doubt, which takes a second round.
@@ -192,7 +200,10 @@ fn no_key_stays_in_the_wrong_host_once_all_bmcs_are_read_and_true_answers_bring_
 
 #[test]
 fn chains_of_moves_and_answers_that_few_walks_meet_leave_no_key_in_the_wrong_host() {
-    let chains: [&[Step]; 7] = [
+    let chains: [&[Step]; 10] = [
+        &[Swap(0, 4), NameAll(2), Read(2), NameAll(2), Swap(0, 4), Read(0)],
+        &[Swap(5, 1), Read(2), Swap(1, 5), NameAll(0), Swap(1, 3), Read(1)],
+        &[Swap(1, 3), Read(1), Read(0), Name(3), Name(0), Swap(3, 0), Read(0), Name(1)],
         &[Swap(2, 1), Swap(0, 2), Name(1)],
         &[Swap(1, 5), Read(2), Read(0), NameAll(2), Swap(5, 0)],
         &[Swap(3, 5), NameAll(1), Swap(1, 4), Swap(5, 1), Swap(0, 4), Name(1)],
@@ -238,6 +249,28 @@ fn an_accepted_adapter_loses_its_key_when_it_is_back_in_a_host_that_never_showed
         assert_eq!(accepted.key_of(0), Some(0), "{answers:?}");
         assert_eq!(accepted.after(&[Swap(0, 2), Read(1)]).key_of(2), None, "{answers:?}");
     }
+}
+
+#[test]
+fn an_adapter_that_is_back_in_its_second_host_loses_the_key_of_its_third() {
+    let swapped = Row::new(None).after(&[Swap(0, 2), Read(0), Read(1), NameAll(1), NameAll(0)]);
+    for answers in [[NameAll(1), NameAll(2)], [NameAll(2), NameAll(1)]] {
+        let accepted = swapped.clone().after(&[Swap(2, 4), Read(2)]).after(&answers);
+        assert_eq!([2, 4].map(|slot| accepted.key_of(slot)), [Some(1), Some(2)], "{answers:?}");
+        assert_eq!(accepted.after(&[Swap(2, 4), Read(1)]).key_of(2), None, "{answers:?}");
+    }
+}
+
+#[test]
+fn a_host_is_not_doubted_for_an_adapter_that_its_partner_had_passed_on_before() {
+    let swapped = Row::new(None).after(&[Swap(0, 2), Read(0), Read(1), NameAll(1), NameAll(0)]);
+    let mut row = swapped.after(&[Swap(2, 4), Read(1), Read(2)]);
+    // The operator says wrongly that nothing has moved, and then corrects that.
+    for host in &mut row.hosts {
+        host.confirm_adapters();
+    }
+    row = row.after(&[Read(0), Name(2), Name(4)]);
+    assert!((0..ALL_SLOTS).all(|slot| row.key_of(slot) == Some(slot / 2)), "{row:?}");
 }
 
 #[test]
