@@ -420,8 +420,7 @@ fn locate_ports(hosts: &mut [ExaminedHost], report: Option<&FabricStatus>) {
     let now = Timestamp::now();
     for host in hosts {
         cabling.locate(&mut host.next, now);
-        let is_on = || crate::power::is_watched(&host.record) && !crate::power::is_off(&host.record);
-        moved.judge(&host.record.host.name, &mut host.next, is_on, &cabling, now);
+        moved.judge(&host.record.host.name, &mut host.next, &cabling, now);
         if !host.next.strangers().is_empty() && crate::power::is_off(&host.record) {
             cabling.distrust_strangers(&mut host.next);
         }

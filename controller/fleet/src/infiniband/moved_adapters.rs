@@ -18,7 +18,7 @@ use std::{
 
 use types::Timestamp;
 
-use super::{cabling::Cabling, known_serials::AdapterSerials, place::Doubt, port::Port, ports::HostPorts};
+use super::{cabling::Cabling, known_serials::AdapterSerials, place::Doubt, ports::HostPorts};
 
 /// Some BMCs show the same text for every adapter, so a serial number that more hosts are known to have says nothing. Two can
 /// know a real one, if an operator has answered for its new host and not yet for its former one.
@@ -81,7 +81,7 @@ impl MovedAdapters {
     }
 
     /// Raises and ends the doubts of the host `name`, and lets it keep the new adapters that no other host misses.
-    pub fn judge(&self, name: &str, host: &mut HostPorts, is_on: impl Fn() -> bool, cabling: &Cabling, now: Timestamp) {
+    pub fn judge(&self, name: &str, host: &mut HostPorts, cabling: &Cabling, now: Timestamp) {
         self.settle_owners(name, &mut host.serials);
         let mut missed = self.in_other_hosts(name, &host.serials.known, |holders| &holders.new_in);
         // The other host may still be known to have an adapter that has returned to it.
@@ -97,7 +97,7 @@ impl MovedAdapters {
         }
         missed.retain(|(serial, _)| !host.serials.vouched.contains_key(*serial));
         if let Some(&(serial, other)) = missed.first()
-            && !host.does_fabric_explain(missed.len(), is_on(), cabling)
+            && !host.does_fabric_explain(missed.len())
         {
             let doubt = Doubt::Moved { serial: serial.clone(), seen_in: other.clone() };
             host.serials.is_outdated |= host.doubt_shown_ports(&doubt, cabling, now);
@@ -112,7 +112,7 @@ impl MovedAdapters {
         if let Some(&(serial, other)) = received.first()
             && !host.has_serials()
         {
-            if !host.does_fabric_explain(received.len(), is_on(), cabling) {
+            if !host.does_fabric_explain(received.len()) {
                 host.doubt_shown_ports(
                     &Doubt::Received { received: serial.clone(), from: other.clone() },
                     cabling,
@@ -176,14 +176,10 @@ impl MovedAdapters {
 }
 
 impl HostPorts {
-    /// Returns true if the fabric shows that so many adapters have left. A port that is off the fabric counts only if the host
-    /// `is_on`.
-    fn does_fabric_explain(&self, adapters: usize, is_on: bool, cabling: &Cabling) -> bool {
-        let has_left = |port: &Port| {
-            let is_missing = is_on && port.is_own() && port.was_linked() && !cabling.shows(port);
-            is_missing || self.is_seen_in_other_host(port)
-        };
-        self.adapters_where(has_left).len() >= adapters
+    /// Returns true if the fabric shows so many adapters in other hosts. A link that is down explains nothing here, since it
+    /// may have failed on another adapter than the one that has moved.
+    fn does_fabric_explain(&self, adapters: usize) -> bool {
+        self.adapters_where(|port| self.is_seen_in_other_host(port)).len() >= adapters
     }
 
     /// Puts the ports that the fabric shows in doubt. Returns true if one was in none before.

@@ -124,7 +124,7 @@ impl Rack {
         let moved = MovedAdapters::among(NAMES.into_iter().zip(&self.hosts));
         for (name, host) in NAMES.into_iter().zip(&mut self.hosts) {
             cabling.locate(host, Timestamp::default());
-            moved.judge(name, host, || true, &cabling, Timestamp::default());
+            moved.judge(name, host, &cabling, Timestamp::default());
         }
     }
 
@@ -232,7 +232,7 @@ fn one_bmc_is_enough_to_take_both_keys_from_adapters_that_have_moved_with_their_
 }
 
 /// Returns which of its two ports the second of four hosts has in doubt, after the first one's BMC has shown `shown`.
-fn doubts_by_other_bmc(shown: &[&str], on_fabric: &[u64], is_on: bool) -> [bool; 2] {
+fn doubts_by_other_bmc(shown: &[&str], on_fabric: &[u64]) -> [bool; 2] {
     let names = ["host-1", "host-2", "host-3", "host-4"];
     let mut hosts: [HostPorts; 4] = Default::default();
     let some = |serials: &[&str]| Vec::from_iter(serials.iter().map(|serial| Some((*serial).to_owned())));
@@ -246,16 +246,16 @@ fn doubts_by_other_bmc(shown: &[&str], on_fabric: &[u64], is_on: bool) -> [bool;
     let cable = |guid: &u64| CableReading { guid: *guid, switch_guid: 1, switch_port: u32::try_from(*guid).unwrap() };
     let cabling = Cabling::of(&FabricStatus { cables: on_fabric.iter().map(cable).collect(), ..Default::default() });
     let moved = MovedAdapters::among(names.into_iter().zip(&hosts));
-    moved.judge(names[1], &mut hosts[1], || is_on, &cabling, Timestamp::default());
+    moved.judge(names[1], &mut hosts[1], &cabling, Timestamp::default());
     [0, 1].map(|at| hosts[1].ports[at].place.is_in_doubt())
 }
 
 #[test]
-fn another_hosts_bmc_raises_a_doubt_only_where_the_fabric_does_not_explain_the_move() {
-    assert_eq!(doubts_by_other_bmc(&["C", "B"], &[3], false), [true, false], "a host that is off shows a port");
-    assert_eq!(doubts_by_other_bmc(&["A", "B", "C"], &[3, 4], true), [true, true], "it is in a slot that was empty");
-    assert_eq!(doubts_by_other_bmc(&["C", "B"], &[4], true), [false, false], "its GUID has left the fabric");
-    assert_eq!(doubts_by_other_bmc(&["none", "B"], &[3, 4], true), [false, false], "several hosts show this text");
+fn another_hosts_bmc_raises_a_doubt_whichever_link_is_down() {
+    assert_eq!(doubts_by_other_bmc(&["C", "B"], &[3]), [true, false], "the second link is down");
+    assert_eq!(doubts_by_other_bmc(&["C", "B"], &[4]), [false, true], "the first link is down");
+    assert_eq!(doubts_by_other_bmc(&["A", "B", "C"], &[3, 4]), [true, true], "it is in a slot that was empty");
+    assert_eq!(doubts_by_other_bmc(&["none", "B"], &[3, 4]), [false, false], "several hosts show this text");
 }
 
 /// Has a host's BMC show these serial numbers, and the site read the fabric. Returns which hosts then have an alert.
@@ -336,7 +336,7 @@ fn a_doubt_names_the_host_that_shows_the_adapter_now() {
             hosts[at].take_serials(&[Some(format!("MT{}", at + 1)), (at == to).then(|| "MT1".to_owned())]);
         }
         let moved = MovedAdapters::among(names.into_iter().zip(&hosts));
-        moved.judge(names[0], &mut hosts[0], || true, &cabling, Timestamp::default());
+        moved.judge(names[0], &mut hosts[0], &cabling, Timestamp::default());
         assert!(hosts[0].mix_up().unwrap().contains(&format!("may be in {}", names[to])));
     }
 }
@@ -462,7 +462,7 @@ fn survey_of(hosts: &mut [HostPorts], pairs: &[(u64, u32)]) {
     let moved = MovedAdapters::among(names.iter().map(String::as_str).zip(&*hosts));
     for (name, host) in names.iter().zip(hosts) {
         cabling.locate(host, Timestamp::default());
-        moved.judge(name, host, || true, &cabling, Timestamp::default());
+        moved.judge(name, host, &cabling, Timestamp::default());
     }
 }
 
