@@ -438,7 +438,8 @@ mod tests {
         host.write("sys/block/sda/queue/logical_block_size", "4096");
         let drive = host.clone();
         let machine = host.machine(move |line| match line.split(' ').take(2).collect::<Vec<_>>()[..] {
-            ["sg_readcap", _] => prints("   Logical block length=4096 bytes"),
+            ["sg_readcap", "--long"] => prints("   Logical block length=4096 bytes"),
+            ["sg_readcap", _] => prints("Number of logical blocks=2049\n   Logical block length=512 bytes"),
             ["sg_format", "--format"] => {
                 drive.write("sys/block/sda/queue/logical_block_size", "512");
                 prints("")

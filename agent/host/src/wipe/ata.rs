@@ -4,7 +4,7 @@ use anyhow::{Context, Result, ensure};
 
 use super::{
     answer::Answer,
-    capacity::QUESTION,
+    capacity::{QUESTION, beyond_kernel},
     job::{Background, Job, answer_of},
     method::{Method, Sanitize},
 };
@@ -38,6 +38,9 @@ struct Features {
 impl Features {
     fn read(job: &Job) -> Result<Self> {
         let text = job.run("hdparm", &["-I", &job.device])?;
+        // hdparm also succeeds if the drive has sent nothing, or only zeros. Its last line is about the checksum.
+        let has_end = text.contains("Checksum: ") || text.contains("Integrity word not set");
+        ensure!(text.contains("Commands/features:") && has_end, "hdparm -I shows no whole list of features");
         let section = text.lines().skip_while(|line| !line.starts_with("Security:")).skip(1);
         let security = section.take_while(|line| line.starts_with(char::is_whitespace));
         Ok(Self {
@@ -143,11 +146,11 @@ fn remove_limits(job: &Job, features: &Features) -> Result<Answer> {
             return Ok(Answer::Yes("has a host protected area".to_owned()));
         }
     }
-    if !features.has_overlay {
-        return Ok(Answer::No);
+    let mut real = native;
+    if features.has_overlay {
+        real = real_sectors(&job.run("hdparm", &["--dco-identify", &job.device])?, native)
+            .context("hdparm --dco-identify shows no plausible count")?;
     }
-    let real = real_sectors(&job.run("hdparm", &["--dco-identify", &job.device])?, native)
-        .context("hdparm --dco-identify shows no plausible count")?;
     if native < real {
         job.say(format_args!("removing an overlay that hides {} sectors", real - native));
         job.tolerate("remove it", job.run("hdparm", &[CONFIRMED, "--dco-restore", &job.device]))?;
@@ -156,11 +159,17 @@ fn remove_limits(job: &Job, features: &Features) -> Result<Answer> {
             return Ok(Answer::Yes("has an overlay that hides sectors".to_owned()));
         }
     }
-    Ok(Answer::No)
+    beyond_kernel(job, bytes_of(job, real))
+}
+
+/// Returns the size of so many of the drive's sectors.
+fn bytes_of(job: &Job, sectors: u64) -> u64 {
+    let sector_bytes = job.volumes().first().map_or(0, |volume| volume.sector_bytes);
+    sectors.saturating_mul(sector_bytes.max(512))
 }
 
 fn kernel_reaches(job: &Job, sectors: u64) -> bool {
-    matches!(&job.volumes()[..], [volume] if volume.bytes >= sectors.saturating_mul(volume.sector_bytes))
+    matches!(&job.volumes()[..], [volume] if volume.bytes >= bytes_of(job, sectors))
 }
 
 /// Parses the visible and the native sector count from the output of `hdparm -N`. Returns `None` if they cannot be true:

@@ -20,6 +20,19 @@ pub(super) fn nearly(bytes: u64) -> u64 {
     bytes - bytes / 100
 }
 
+/// Compares the size that the drive itself reports with the kernel's. The kernel can keep a drive's former size until the host
+/// restarts, so a drive that an earlier try has made whole may still be out of reach.
+pub(super) fn beyond_kernel(job: &Job, drive_bytes: u64) -> Result<Answer> {
+    let missing_bytes = || drive_bytes.saturating_sub(job.volumes().iter().map(|volume| volume.bytes).sum());
+    if missing_bytes() > 0 {
+        job.rescan()?;
+    }
+    Ok(match missing_bytes() {
+        0 => Answer::No,
+        bytes => Answer::Yes(format!("has {bytes} bytes that the kernel does not show")),
+    })
+}
+
 /// Drops the methods that erase only what the host can address, unless the drive hides nothing. It fails if none is left.
 pub(super) fn covering(job: &Job, mut methods: Vec<Method>, hidden: Answer) -> Result<Offer> {
     let usable_bytes = job.known_limit.usable_bytes;

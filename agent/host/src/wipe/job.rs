@@ -16,6 +16,10 @@ const POLL_SECS: u64 = 2;
 const MAX_FAILED_POLLS: u32 = 5;
 /// The kernel may take this long to show a change of a drive.
 const KERNEL_SECS: u64 = 30;
+/// The programs of sg3_utils exit with this status after a unit attention.
+const UNIT_ATTENTION: i32 = 6;
+/// A disk can have several of those in a queue.
+const MAX_UNIT_ATTENTIONS: u32 = 4;
 
 /// The drive has made no progress for so many seconds. It is still busy, so no other method is tried.
 #[derive(Debug)]
@@ -147,9 +151,17 @@ impl Job {
         })
     }
 
-    /// Runs a program that ends soon, whatever its exit status.
+    /// Runs a program that ends soon, whatever its exit status. It repeats a command that a SCSI disk has answered with a unit
+    /// attention, since the disk has then only told of a reset or a change.
     pub(super) fn output(&self, program: &str, arguments: &[&str]) -> Result<Output> {
-        self.output_within(self.order.stall_secs, program, arguments)
+        let mut output = self.output_within(self.order.stall_secs, program, arguments)?;
+        for _ in 0..MAX_UNIT_ATTENTIONS {
+            if !program.starts_with("sg_") || output.status != Some(UNIT_ATTENTION) {
+                break;
+            }
+            output = self.output_within(self.order.stall_secs, program, arguments)?;
+        }
+        Ok(output)
     }
 
     /// Runs a program that ends soon and has to succeed, and returns what it prints.

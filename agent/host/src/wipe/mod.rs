@@ -6,7 +6,7 @@
 //!
 //! - Markers were written to each of its volumes, and read back, before the erase.
 //! - An erase method that the site accepts has ended without an error.
-//! - That method reaches hidden capacity, unless the drive has said that it hides none.
+//! - That method reaches hidden capacity, unless the drive has said that it hides none, and the kernel shows its whole size.
 //! - No marker is left on any volume.
 //! - Both ends of each volume were then zeroed, and read back as zeros.
 //!

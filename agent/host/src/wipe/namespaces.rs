@@ -10,7 +10,7 @@ use serde::Deserialize;
 
 use super::{
     answer::Answer,
-    capacity::nearly,
+    capacity::{beyond_kernel, nearly},
     job::{Job, Stalled, answer_of},
     method::Method,
     nvme_format::{self, identify},
@@ -50,11 +50,12 @@ pub(super) fn restore(job: &Job, identity: Identity) -> Result<Answer> {
     if !identity.manages_namespaces() {
         return Ok(Answer::No);
     }
-    answer_of(unallocated_capacity(job))
+    answer_of(hidden_capacity(job, &ids.attached))
 }
 
-/// Asks for the capacity outside all namespaces, which can have the data of deleted ones.
-fn unallocated_capacity(job: &Job) -> Result<Answer> {
+/// Asks for the capacity outside all namespaces, which can have the data of deleted ones, and for that which the kernel does
+/// not show of the `attached` ones.
+fn hidden_capacity(job: &Job, attached: &[u32]) -> Result<Answer> {
     let Identity { total_bytes, unallocated_bytes, .. } = identify(job)?;
     let capacity = total_bytes.max(job.addressable_bytes());
     if unallocated_bytes > capacity - nearly(capacity) {
@@ -63,7 +64,11 @@ fn unallocated_capacity(job: &Job) -> Result<Answer> {
     if total_bytes == 0 {
         return Ok(Answer::unknown("it manages namespaces, but reports no capacity"));
     }
-    Ok(Answer::No)
+    let mut attached_bytes: u64 = 0;
+    for id in attached {
+        attached_bytes = attached_bytes.saturating_add(read(job, *id)?.bytes);
+    }
+    beyond_kernel(job, attached_bytes)
 }
 
 /// Tries to attach each detached namespace, and returns the ids as they are afterwards.

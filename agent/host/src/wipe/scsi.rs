@@ -6,6 +6,7 @@ use anyhow::{Context, Result};
 
 use super::{
     answer::Answer,
+    capacity::{QUESTION, beyond_kernel},
     job::{Background, Job, WHOLE, answer_of},
     method::{Method, Sanitize},
 };
@@ -35,19 +36,36 @@ pub(super) fn prepare(job: &Job) -> Result<(Vec<Method>, Answer)> {
     if job.is_read_only() {
         job.tolerate("remove its write protection", job.run("sdparm", &["--clear=SWP", "--save", &job.device]))?;
     }
-    let mut hidden = Answer::No;
     // Only SAS drives are reset. A RAID controller's volumes keep the size and sectors that the operator has chosen.
-    if job.disk.interface == Interface::Sas {
-        job.tolerate("clear its reservations", clear_reservations(job))?;
+    if job.disk.interface != Interface::Sas {
+        job.note_unknown(QUESTION, "only the storage controller reaches the drives of its volume");
+        job.rescan()?;
+        return Ok((methods, Answer::No));
+    }
+    job.tolerate("clear its reservations", clear_reservations(job))?;
+    let mut hidden = answer_of(restore_capacity(job))?;
+    job.tolerate("give it plain sectors", make_plain(job))?;
+    if hidden != Answer::No {
+        // A drive can refuse this until it is formatted.
         hidden = answer_of(restore_capacity(job))?;
-        job.tolerate("give it plain sectors", make_plain(job))?;
-        if hidden != Answer::No {
-            // A drive can refuse this until it is formatted.
-            hidden = answer_of(restore_capacity(job))?;
-        }
     }
     job.rescan()?;
+    if hidden == Answer::No {
+        hidden = answer_of(compare_with_kernel(job))?;
+    }
     Ok((methods, hidden))
+}
+
+/// Asks the drive for its size, and returns whether the kernel shows less.
+fn compare_with_kernel(job: &Job) -> Result<Answer> {
+    let bytes = drive_bytes(&job.run("sg_readcap", &[&job.device])?).context("sg_readcap shows no size")?;
+    beyond_kernel(job, bytes)
+}
+
+/// Parses the drive's size from the output of `sg_readcap`.
+fn drive_bytes(capacity: &str) -> Option<u64> {
+    let number_after = |label: &str| capacity.split_once(label)?.1.split_whitespace().next()?.parse::<u64>().ok();
+    number_after("Number of logical blocks=")?.checked_mul(number_after("Logical block length=")?)
 }
 
 /// Sets the drive's size to its largest. A drive that refuses this may still have the size that a tenant has set.

@@ -91,7 +91,9 @@ impl WipeMethods {
 /// A record's detail for people, followed by the methods that were refused.
 #[must_use]
 pub fn wipe_detail(detail: &str, refused: &[RefusedMethod]) -> String {
-    let refused = refused.iter().map(|one| format!("refused {}: {}", one.method, one.reason));
+    let refusals = refused.iter().map(|one| format!("{}: {}", one.method, one.reason));
+    // The error of a failed wipe has named most of them already.
+    let refused = refusals.filter(|refusal| !detail.contains(refusal)).map(|refusal| format!("refused {refusal}"));
     let detail = Some(detail.to_owned()).filter(|detail| !detail.is_empty());
     detail.into_iter().chain(refused).collect::<Vec<_>>().join("; ")
 }

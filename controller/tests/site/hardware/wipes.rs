@@ -304,6 +304,8 @@ async fn a_record_names_the_refused_methods_and_the_site_says_which_are_enough()
     let record = records(&site, of_first_host()).await.wipes.remove(1);
     let detail = fleet::hardware::wipe_detail(&record.detail, &record.refused);
     assert!(detail.starts_with("refused nvme-sanitize-crypto: Access Denied") && !detail.contains('\n'), "{detail}");
+    let error = detail.strip_prefix("refused ").unwrap();
+    assert_eq!(fleet::hardware::wipe_detail(error, &record.refused), error);
     let facts = app::facts::snapshot(&site.record(1).await, &settings().site, types::Timestamp::now()).hardware;
     assert_eq!(facts.wipe_methods, ["nvme-sanitize-crypto", "overwrite"]);
     assert_eq!(facts.refused_wipe_methods, ["nvme-sanitize-crypto"]);

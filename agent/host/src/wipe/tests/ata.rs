@@ -92,6 +92,37 @@ fn a_drive_that_does_not_tell_its_size_is_only_sanitized_unless_its_model_is_kno
 }
 
 #[test]
+fn an_identification_that_is_empty_or_cut_off_is_no_answer() {
+    let whole = String::from_utf8(identify("SMART feature set", false, true, false).stdout).unwrap();
+    let zeros = "ATA device, with non-removable media\nStandards:\n\tLikely used: 1\n";
+    for printed in ["\n/dev/sda:\n", zeros, whole.split_once("Security:").unwrap().0] {
+        let host = host();
+        let printed = printed.to_owned();
+        let result = wiped(&host, move |line| match line {
+            "hdparm -I /dev/sda" => prints(printed.as_str()),
+            _ => fails(9, "Invalid command operation code"),
+        });
+        assert!(result.error.starts_with("does not tell whether it hides capacity"), "{result:?}");
+        assert!(host.has_old_data("sda"));
+    }
+}
+
+#[test]
+fn a_drive_that_an_earlier_try_has_made_whole_is_not_overwritten_while_the_kernel_has_its_former_size() {
+    for features in ["Host Protected Area feature set", "Device Configuration Overlay feature set"] {
+        let host = host();
+        host.write("sys/block/sda/size", "2040");
+        let result = wiped(&host, move |line| match line {
+            "hdparm -I /dev/sda" => identify(features, false, true, false),
+            "hdparm -N /dev/sda" => prints(" max sectors   = 2049/2049, HPA is disabled"),
+            "hdparm --dco-identify /dev/sda" => prints("\tReal max sectors: 2049\n"),
+            _ => fails(9, "Invalid command operation code"),
+        });
+        assert_eq!(result.error, "has 4608 bytes that the kernel does not show, and no method erases hidden capacity");
+    }
+}
+
+#[test]
 fn hidden_sectors_are_given_back_and_overwritten() {
     for (native, command) in [(2049, "hdparm -N p2049 /dev/sda"), (1024, "--dco-restore")] {
         let host = host();

@@ -8,6 +8,7 @@ use super::{all, outcome, refused, wiped};
 use crate::fake::{Host, fails, prints};
 
 const CRYPTO: (&str, &str) = ("scsi-sanitize-crypto", "");
+const WHOLE: &str = "   Last LBA=2048 (0x800), Number of logical blocks=2049\n   Logical block length=512 bytes\n";
 
 fn sas(names: &[&str]) -> Host {
     let host = Host::new();
@@ -46,8 +47,50 @@ fn a_disk_that_cannot_be_verified_fails_and_the_others_are_wiped() {
 
 #[test]
 fn a_command_that_the_disk_does_not_know_is_not_refused() {
-    let result = wiped(&sas(&["sda"]), |_| fails(9, "Illegal request, Invalid opcode"));
+    let drive = |line: &str| if line.starts_with("sg_readcap") { prints(WHOLE) } else { fails(9, "Invalid opcode") };
+    let result = wiped(&sas(&["sda"]), drive);
     assert_eq!((outcome(&result), result.refused.len()), (("overwrite", ""), 0));
+}
+
+#[test]
+fn a_sas_drive_is_overwritten_only_if_the_kernel_shows_the_size_that_the_drive_reports() {
+    for (kernels_sectors, capacity, error) in [
+        ("2049", WHOLE, ""),
+        ("2040", WHOLE, "has 4608 bytes that the kernel does not show"),
+        ("2049", "Read Capacity results:\n", "does not tell whether it hides capacity"),
+    ] {
+        let host = sas(&["sda"]);
+        host.write("sys/block/sda/size", kernels_sectors);
+        let result = wiped(&host, move |line| match line.split(' ').next().unwrap() {
+            "sg_readcap" => prints(capacity),
+            "sg_format" => prints(""),
+            _ => fails(9, "Invalid opcode"),
+        });
+        assert_eq!((result.error.split(',').next(), host.has_old_data("sda")), (Some(error), !error.is_empty()));
+    }
+}
+
+#[test]
+fn a_command_is_repeated_after_a_unit_attention() {
+    let mut has_news = false;
+    let result = wiped(&sas(&["sda"]), move |line| {
+        has_news = !has_news;
+        match line.split(' ').next().unwrap() {
+            _ if has_news => fails(6, "Unit attention"),
+            "sg_readcap" => prints(WHOLE),
+            _ => fails(9, "Invalid opcode"),
+        }
+    });
+    assert_eq!((outcome(&result), result.unknown.len()), (("overwrite", ""), 0));
+}
+
+#[test]
+fn the_record_of_a_raid_volume_says_that_its_drives_were_not_asked() {
+    let host = Host::new();
+    host.scsi("sda", "S1");
+    let result = wiped(&host, |_| fails(9, "Invalid opcode"));
+    assert_eq!(outcome(&result), ("overwrite", ""));
+    assert!(result.unknown[0].starts_with("whether it hides capacity"), "{result:?}");
 }
 
 #[test]
@@ -110,6 +153,7 @@ fn write_protection_and_reservations_are_removed_or_named() {
                 prints("")
             }
             "sg_format" => prints(""),
+            "sg_readcap" => prints(WHOLE),
             "sg_persist" => prints("  PR generation=0x1, 1 registered reservation key follows:\n    0xabc\n"),
             _ => fails(7, "Data protect"),
         });
