@@ -194,6 +194,9 @@ async fn main() -> Result<()> {
     if arguments.brief {
         allocations(&arguments, &mut runs).await?;
     }
+    if arguments.hosts_per_tenant.is_some() {
+        placements(&mut runs).await?;
+    }
     let mut columns = Vec::new();
     // The last, and largest, first: the DPUs of the others are silent meanwhile, and those recover sooner.
     for run in runs.into_iter().rev() {
@@ -251,6 +254,20 @@ async fn single_calls(arguments: &Arguments, runs: &mut [Run<'_>]) -> Result<()>
             per_call(&mut run.figures, name, used, latencies.len());
             run.figures.add(&format!("{name}: p99"), "ms", latencies.quantile(0.99));
         }
+    }
+    Ok(())
+}
+
+/// Places the servers of all tenants. The sites take turns, one tenant at a time.
+async fn placements(runs: &mut [Run<'_>]) -> Result<()> {
+    let mut placed = Vec::from_iter(runs.iter().map(|_| servers::Placements::default()));
+    for number in 0..runs.iter().map(Run::tenants).max().unwrap_or(0) {
+        for (run, placed) in runs.iter().zip(&mut placed).filter(|(run, _)| number < run.tenants()) {
+            placed.add(&run.daemon, number, run.tenants()).await?;
+        }
+    }
+    for (run, placed) in runs.iter_mut().zip(placed) {
+        placed.report(&mut run.figures);
     }
     Ok(())
 }
@@ -352,6 +369,11 @@ struct Run<'a> {
 }
 
 impl Run<'_> {
+    /// Returns how many tenants ask for servers, which is none without `--hosts-per-tenant`.
+    fn tenants(&self) -> usize {
+        self.arguments.hosts_per_tenant.map_or(0, |hosts| (self.hosts / hosts).max(1))
+    }
+
     async fn finish(mut self) -> Result<Figures> {
         if let Some(clients) = self.arguments.downloads {
             let [every, baseline] = [self.arguments.every, self.arguments.seconds].map(Duration::from_secs_f64);
@@ -360,8 +382,9 @@ impl Run<'_> {
         } else if self.arguments.rollout {
             let every = Duration::from_secs_f64(self.arguments.every);
             rollout::measure(&self.daemon, &self.fleet, every, &mut self.figures).await?;
-        } else if let Some(hosts) = self.arguments.hosts_per_tenant {
-            servers::measure(&self.daemon, (self.hosts / hosts).max(1), &mut self.figures).await?;
+        } else if self.tenants() > 0 {
+            let tenants = self.tenants();
+            servers::measure_lists(&self.daemon, tenants, &mut self.figures).await?;
         } else if !self.arguments.brief {
             self.the_rest().await?;
         }

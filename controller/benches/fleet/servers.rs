@@ -15,12 +15,18 @@ const FEW: u32 = 4;
 const MANY: u32 = 64;
 const LARGE_REQUESTS: usize = 5;
 
-pub(crate) async fn measure(daemon: &Daemon, tenants: usize, figures: &mut Figures) -> Result<()> {
-    let mut client = SiteClient::new(daemon.endpoint()?.connect().await?);
-    let mut placed = [Latencies::default(), Latencies::default()];
-    for number in 0..tenants {
-        let (tenant, [.., high, low]) = (format!("tenant-{number}"), number.to_be_bytes());
-        let (quota, blocks) = ([("untyped".to_owned(), 100)].into(), vec![format!("10.{}.{low}.0/24", 112 + high)]);
+/// The times that the small and the large requests of one site have taken.
+#[derive(Default)]
+pub(crate) struct Placements([Latencies; 2]);
+
+impl Placements {
+    /// Creates the tenant with this number, and times its request. The last of all `tenants` make the large ones.
+    pub(crate) async fn add(&mut self, daemon: &Daemon, number: usize, tenants: usize) -> Result<()> {
+        let mut client = SiteClient::new(daemon.endpoint()?.connect().await?);
+        let tenant = format!("tenant-{number}");
+        let [.., high, low] = number.to_be_bytes();
+        let quota = [("untyped".to_owned(), 100)].into();
+        let blocks = vec![format!("10.{}.{low}.0/24", 112 + high)];
         client.create_tenant(CreateTenantRequest { name: tenant.clone(), quota, blocks, ..Default::default() }).await?;
         let vpc =
             CreateVpcRequest { name: tenant.clone(), tenant_organization_id: tenant.clone(), ..Default::default() };
@@ -34,13 +40,25 @@ pub(crate) async fn measure(daemon: &Daemon, tenants: usize, figures: &mut Figur
         }
         let began = Instant::now();
         client.create_servers(request).await?;
-        placed[usize::from(is_large)].push(began.elapsed());
+        self.0[usize::from(is_large)].push(began.elapsed());
+        if is_large {
+            // Its decisions must not slow the next site's request down.
+            daemon.quiet().await?;
+        }
+        Ok(())
     }
-    daemon.quiet().await?;
-    for (latencies, count) in placed.iter().zip([FEW, MANY]) {
-        figures.add(&format!("{count} servers in a rack placed: median"), "ms", latencies.quantile(0.5));
-        figures.add(&format!("{count} servers in a rack placed: longest"), "ms", latencies.quantile(1.0));
+
+    pub(crate) fn report(&self, figures: &mut Figures) {
+        for (latencies, count) in self.0.iter().zip([FEW, MANY]) {
+            figures.add(&format!("{count} servers in a rack placed: median"), "ms", latencies.quantile(0.5));
+            figures.add(&format!("{count} servers in a rack placed: longest"), "ms", latencies.quantile(1.0));
+        }
     }
+}
+
+/// Times the lists of a site on which all `tenants` have got their servers.
+pub(crate) async fn measure_lists(daemon: &Daemon, tenants: usize, figures: &mut Figures) -> Result<()> {
+    let mut client = SiteClient::new(daemon.endpoint()?.connect().await?);
     for (number, count) in [(0, FEW), (tenants - 1, MANY)] {
         let (mut listed, end) = (Latencies::default(), Instant::now() + Duration::from_secs(1));
         while Instant::now() < end {
