@@ -105,7 +105,7 @@ fn shown(port: &Port, state: PortState) -> FabricPort {
     let surplus = Vec::from_iter(port.surplus.iter().map(ToString::to_string)).join(", ");
     let details = [
         port.describe_taker().map(|taker| format!("the GUID {taker}")),
-        (!surplus.is_empty()).then(|| format!("not read without {surplus}")),
+        (!surplus.is_empty()).then(|| format!("may still have the key {surplus}")),
         (!port.fault.is_empty()).then(|| port.fault.clone()),
     ];
     FabricPort {

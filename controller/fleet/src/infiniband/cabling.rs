@@ -172,7 +172,7 @@ impl Cabling {
         }
         match self.owners.get(cable) {
             Some(owner) => Some(owner),
-            None if self.left.contains(cable) && !was_there => Some("the other host of an earlier mix-up"),
+            None if self.left.contains(cable) && !was_there => Some("either host of an earlier mix-up"),
             None => None,
         }
     }

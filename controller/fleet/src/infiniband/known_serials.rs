@@ -39,9 +39,13 @@ pub(super) struct AdapterSerials {
     /// An operator has named another adapter for one of its slots since that inventory.
     #[serde(skip_serializing_if = "Not::not")]
     pub(super) is_repaired: bool,
-    /// The fabric had shown for these of those adapters, by their PCI addresses, that the former one is gone.
+    /// An operator has named the replacements of these adapters, by their PCI addresses, and the BMC has yet to show them. The
+    /// fabric had shown that the former ones are gone.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub(super) named: BTreeSet<String>,
+    /// These adapters have not worked since a change was accepted, so that change may have been their replacement.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub(super) maybe_shown: BTreeSet<String>,
     /// The host may have one of these, although its BMC has not shown it. Another host has lost them, and an operator has said
     /// that an adapter has moved between the two.
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -49,9 +53,6 @@ pub(super) struct AdapterSerials {
     /// These of the known ones have just been accepted here. Any other host that is known to have one has to give it up.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(super) claimed: Vec<String>,
-    /// These of the known ones have come since that inventory.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub(super) gained: Vec<String>,
 }
 
 impl AdapterSerials {
@@ -108,15 +109,19 @@ impl AdapterSerials {
 
     /// Returns true if the last reading has caught up with an operator, who has named the replacements before it showed them.
     pub(super) fn shows_named_replacements(&self) -> bool {
-        let awaited = self.named.len().saturating_sub(self.former.len().max(self.gained.len()));
-        (1..=awaited).contains(&self.lost.len()) && self.lost.len() == self.new.len()
+        (1..=self.named.len()).contains(&self.lost.len()) && self.lost.len() == self.new.len()
     }
 
-    /// Makes the last reading the norm.
-    pub(super) fn accept_reading(&mut self) {
+    /// Makes the last reading the norm. The `unsettled` adapters do not work at this time.
+    pub(super) fn accept_reading(&mut self, unsettled: BTreeSet<String>) {
+        if self.is_unchanged() {
+            return;
+        }
+        for _ in 0..self.lost.len().max(self.new.len()) {
+            self.named.pop_first();
+        }
+        self.maybe_shown = unsettled;
         self.give_up(&self.lost.clone());
-        self.gained.retain(|serial| self.known.contains(serial));
-        self.gained.extend_from_slice(&self.new);
         self.claimed.extend_from_slice(&self.new);
         self.known.append(&mut self.new);
         self.known.sort();
@@ -147,14 +152,14 @@ impl AdapterSerials {
     pub(super) fn follow_inventory(&mut self, has_same_guids: bool) {
         let before = mem::take(self);
         if has_same_guids && before.new.is_empty() && !before.is_repaired {
-            *self = Self { vouched: vouch_for(&before.known), former: Vec::new(), gained: Vec::new(), ..before };
+            *self = Self { vouched: vouch_for(&before.known), former: Vec::new(), ..before };
         }
     }
 
     /// Takes an operator's word that the host has its listed adapters. What the BMC has shown last becomes the norm, so that
     /// the next change is noticed too.
-    pub(super) fn confirm(&mut self) {
-        self.accept_reading();
+    pub(super) fn confirm(&mut self, unsettled: BTreeSet<String>) {
+        self.accept_reading(unsettled);
         self.vouched = vouch_for(&[&self.known[..], &self.awaited].concat());
     }
 }

@@ -100,7 +100,7 @@ impl MovedAdapters {
             && !host.does_fabric_explain(missed.len())
         {
             let doubt = Doubt::Moved { serial: serial.clone(), seen_in: other.clone() };
-            host.serials.is_outdated |= host.doubt_shown_ports(&doubt, cabling, now);
+            host.serials.is_outdated |= host.doubt_cabled_ports(&doubt, cabling, now);
         }
 
         let mut received = self.in_other_hosts(name, &host.serials.new, |holders| &holders.owners);
@@ -113,7 +113,7 @@ impl MovedAdapters {
             && !host.has_serials()
         {
             if !host.does_fabric_explain(received.len()) {
-                host.doubt_shown_ports(
+                host.doubt_cabled_ports(
                     &Doubt::Received { received: serial.clone(), from: other.clone() },
                     cabling,
                     now,
@@ -124,11 +124,12 @@ impl MovedAdapters {
             && host.serials.lost.is_empty()
             && !host.has_doubt()
         {
-            host.serials.accept_reading();
+            host.accept_serials();
         }
         if host.serials.shows_named_replacements() {
-            host.serials.accept_reading();
+            host.accept_serials();
         }
+        host.forget_settled_adapters();
         self.follow_further_moves(name, host);
     }
 
@@ -182,11 +183,12 @@ impl HostPorts {
         self.adapters_where(|port| self.is_seen_in_other_host(port)).len() >= adapters
     }
 
-    /// Puts the ports that the fabric shows in doubt. Returns true if one was in none before.
-    fn doubt_shown_ports(&mut self, doubt: &Doubt, cabling: &Cabling, now: Timestamp) -> bool {
+    /// Puts the ports in doubt that have a cable or a key, even while they are down. Returns true if one was in none before.
+    fn doubt_cabled_ports(&mut self, doubt: &Doubt, cabling: &Cabling, now: Timestamp) -> bool {
         let mut is_news = false;
-        for port in self.ports.iter_mut().filter(|port| port.is_own() && cabling.shows(port)) {
-            if !port.place.is_in_doubt() {
+        for port in self.ports.iter_mut().filter(|port| port.is_own()) {
+            let is_in_use = cabling.shows(port) || port.was_linked() || port.wanted.is_some();
+            if is_in_use && !port.place.is_in_doubt() {
                 port.place.doubt = Some(doubt.clone());
                 port.want(None, now);
                 is_news = true;

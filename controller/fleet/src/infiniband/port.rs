@@ -173,16 +173,24 @@ impl Port {
         self.is_in_place() && matches!(self.link, Link::Active(_))
     }
 
-    /// Names the other host that has the port's GUID. An operator's answer is told as one, since the adapter may have moved on.
+    /// Names the other host that has the port's GUID, and says from when that is known, since the adapter may have moved on.
     #[must_use]
     pub fn describe_taker(&self) -> Option<String> {
         let host = self.taken_by.as_ref()?;
-        Some(if self.is_given_up { format!("was accepted in {host}") } else { format!("is {host}'s") })
+        if self.is_given_up {
+            return Some(format!("has left this host, by an operator's answer for {host}"));
+        }
+        Some(format!("was {host}'s when this host took its inventory"))
     }
 
     /// Returns true if the host or the fabric has seen a link on the port.
     pub(super) fn was_linked(&self) -> bool {
         !self.is_down_for_host || self.place.cable.is_some() || matches!(self.link, Link::Active(_) | Link::Down)
+    }
+
+    /// Returns true if the port has had a link, and the fabric's last reading has none.
+    pub(super) fn has_lost_link(&self) -> bool {
+        self.was_linked() && matches!(self.link, Link::Down | Link::Absent)
     }
 
     /// Returns the port's LID if the port is active, unless it is in doubt.

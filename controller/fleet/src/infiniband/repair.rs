@@ -101,10 +101,23 @@ impl HostPorts {
 
     /// Takes the word that the host has the adapters that are listed for it. Returns a sentence for each doubt that ends, and
     /// for each new GUID on its cables, which is thus no replacement.
+    ///
+    /// The word does not cover a port that a BMC has put in doubt while it is down. Its slot may be empty, and the adapter would
+    /// get the key as soon as its link comes up in another host.
     pub fn confirm_adapters(&mut self) -> Vec<String> {
-        let mut said = Vec::from_iter(self.ports.iter_mut().filter_map(confirm));
+        let unsettled = self.unsettled_adapters();
+        let is_covered = |port: &Port| !(port.place.is_doubted_by_bmc() && port.has_lost_link());
+        let mut said = Vec::from_iter(self.ports.iter_mut().filter(|port| is_covered(port)).filter_map(confirm));
         if !said.is_empty() {
-            self.serials.confirm();
+            self.serials.confirm(unsettled);
+        }
+        for port in self.ports.iter().filter(|port| port.is_own() && port.place.is_in_doubt()) {
+            said.push(format!(
+                "{} is down, so it stays in doubt: if its label shows it in this host, give `--port {}={}`",
+                port.name(),
+                port.slot,
+                port.guid
+            ));
         }
         for port in self.ports.iter_mut().filter(|port| port.is_own() && !port.place.is_stranger_unsure) {
             if let Some(Stranger { guid, cable }) = port.place.stranger {
@@ -132,13 +145,14 @@ impl HostPorts {
             let present = self.ports.iter().filter(|port| !port.is_gone);
             return Err(WrongSlot::Unknown(Vec::from_iter(present.map(|port| port.slot.as_str())).join(", ")));
         };
+        let unsettled = self.unsettled_adapters();
         if let Some(own) = self.ports.iter_mut().find(|port| port.guid == guid && port.is_own()) {
             if own.slot != slot {
                 return Err(WrongSlot::Other(own.slot.clone()));
             }
             let said = confirm(own);
             if said.is_some() {
-                self.serials.confirm();
+                self.serials.confirm(unsettled);
             }
             return Ok(said);
         }

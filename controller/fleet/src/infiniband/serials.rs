@@ -63,11 +63,30 @@ impl HostPorts {
             || matches!(old.link, Link::Down | Link::Absent);
         self.serials.is_repaired = self.has_any_serial();
         // The BMC may never have shown that an adapter which is back was away.
-        if is_seen_gone && old.guid != guid && self.has_serials() {
+        let is_replacement = is_seen_gone && old.guid != guid && self.has_serials();
+        if !self.serials.new.is_empty() {
+            self.accept_serials();
+        } else if is_replacement && !self.serials.maybe_shown.contains(old.adapter()) {
             self.serials.named.insert(old.adapter().to_owned());
         }
-        if !self.serials.new.is_empty() {
-            self.serials.accept_reading();
+    }
+
+    /// Makes the BMC's last reading the norm.
+    pub(super) fn accept_serials(&mut self) {
+        self.serials.accept_reading(self.unsettled_adapters());
+    }
+
+    /// Returns the adapters that an operator may yet have to name: a port of theirs is down, in doubt, or another host's.
+    pub(super) fn unsettled_adapters(&self) -> BTreeSet<String> {
+        let unsettled = self.adapters_where(|port| !port.is_in_place() || port.has_lost_link());
+        unsettled.into_iter().map(str::to_owned).collect()
+    }
+
+    /// Notes that an adapter which works is not the one whose replacement the BMC has shown already.
+    pub(super) fn forget_settled_adapters(&mut self) {
+        if !self.serials.maybe_shown.is_empty() {
+            let unsettled = self.unsettled_adapters();
+            self.serials.maybe_shown.retain(|adapter| unsettled.contains(adapter));
         }
     }
 

@@ -252,8 +252,8 @@ fn doubts_by_other_bmc(shown: &[&str], on_fabric: &[u64]) -> [bool; 2] {
 
 #[test]
 fn another_hosts_bmc_raises_a_doubt_whichever_link_is_down() {
-    assert_eq!(doubts_by_other_bmc(&["C", "B"], &[3]), [true, false], "the second link is down");
-    assert_eq!(doubts_by_other_bmc(&["C", "B"], &[4]), [false, true], "the first link is down");
+    assert_eq!(doubts_by_other_bmc(&["C", "B"], &[3]), [true, true], "the second link is down");
+    assert_eq!(doubts_by_other_bmc(&["C", "B"], &[4]), [true, true], "the first link is down");
     assert_eq!(doubts_by_other_bmc(&["A", "B", "C"], &[3, 4]), [true, true], "it is in a slot that was empty");
     assert_eq!(doubts_by_other_bmc(&["none", "B"], &[3, 4]), [false, false], "several hosts show this text");
 }

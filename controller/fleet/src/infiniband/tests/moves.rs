@@ -4,7 +4,7 @@
 use types::{Timestamp, infiniband::Guid};
 
 use super::{
-    super::{HostPorts, Port, known_serials::AdapterSerials},
+    super::{HostPorts, Link, Port, known_serials::AdapterSerials},
     port, survey_of,
 };
 use Step::{Name, NameAll, Read, Swap};
@@ -319,14 +319,60 @@ fn an_adapter_that_an_answer_has_taken_from_its_host_still_raises_a_doubt_where_
 
 #[test]
 fn a_replacement_that_is_named_before_the_bmc_shows_it_cuts_no_port_off() {
-    let mut row = Row::new(None);
-    row.adapters[0] = 7;
-    survey_of(&mut row.hosts, &[(7, 1), (2, 2)]);
-    row.name(0);
-    for _ in 0..2 {
-        row.read(0);
-        survey_of(&mut row.hosts, &[(7, 1), (2, 2)]);
+    let swap = [Swap(1, 2), Read(0), Read(1), NameAll(0), NameAll(1), NameAll(0)];
+    for history in [&[][..], &swap] {
+        let mut row = Row::new(None).after(history);
+        // The same slot is repaired twice.
+        for guid in [7, 8] {
+            row.adapters[0] = guid;
+            let other = row.adapters[1];
+            let cables = [(guid, 1), (other, u32::try_from(other).unwrap())];
+            survey_of(&mut row.hosts, &cables);
+            row.name(0);
+            for _ in 0..2 {
+                survey_of(&mut row.hosts, &cables);
+                row.read(0);
+            }
+            survey_of(&mut row.hosts, &cables);
+            assert_eq!([row.key_of(0), row.key_of(1)], [Some(0); 2], "{history:?}, {guid}");
+            assert!(row.hosts[0].serials.is_unchanged());
+        }
     }
-    assert_eq!([row.key_of(0), row.key_of(1)], [Some(0); 2]);
-    assert!(row.hosts[0].serials.is_unchanged());
+}
+
+#[test]
+fn a_replacement_that_the_bmc_has_shown_before_it_is_named_excuses_no_later_change() {
+    let mut row = Row::new(None);
+    row.adapters[..2].copy_from_slice(&[7, 8]);
+    let cables = [(7, 1), (8, 2)];
+    survey_of(&mut row.hosts, &cables);
+    row.read(0);
+    for slot in [0, 1] {
+        row.name(slot);
+        survey_of(&mut row.hosts, &cables);
+    }
+    row.adapters[0] = 9;
+    row.read(0);
+    survey_of(&mut row.hosts, &cables);
+    assert!(row.hosts[0].ports.iter().all(|port| port.place.is_in_doubt()));
+}
+
+#[test]
+fn a_moved_adapter_whose_link_is_down_gets_no_key_from_an_answer_that_does_not_name_it() {
+    let mut row = Row::new(None);
+    row.adapters.swap(0, 2);
+    for host in [0, 1] {
+        row.hosts[host].ports[0].link = Link::Down;
+        row.read(host);
+    }
+    survey_of(&mut row.hosts, &[(2, 2), (4, 4), (5, 5), (6, 6)]);
+    for host in [0, 1] {
+        let said = row.hosts[host].confirm_adapters();
+        assert!(said.iter().any(|sentence| sentence.contains("is down, so it stays in doubt")), "{said:?}");
+        row.hosts[host].ports[0].link = Link::Active(1);
+    }
+    row = row.after(&[Read(0), Read(1)]);
+    assert_eq!([0, 1, 2, 3].map(|slot| row.key_of(slot)), [None, Some(0), None, Some(1)]);
+    row = row.after(&[Name(0), Name(2), Name(0)]);
+    assert_eq!([0, 1, 2, 3].map(|slot| row.key_of(slot)), [0, 0, 1, 1].map(Some));
 }
