@@ -113,7 +113,14 @@ async fn fabric(controller: &mut Controller, host: String) -> Result<Fabric, Fai
 /// Names the partitions that a host's ports join when its quarantine ends. After a restore, those may be outdated. The text is
 /// empty if there are none, or the site has no fabric.
 pub(crate) async fn joined_partitions(controller: &mut Controller, host: &str) -> String {
-    let ports = fabric(controller, host.to_owned()).await.map(|fabric| fabric.ports).unwrap_or_default();
+    let failure = controller.failure();
+    let ports = match controller.site.get_fabric(GetFabricRequest { host: host.to_owned() }).await {
+        Ok(fabric) => fabric.into_inner().ports,
+        Err(status) if status.code() == tonic::Code::FailedPrecondition => Vec::new(),
+        Err(status) => {
+            return format!("; whether its ports join an InfiniBand partition cannot be read: {}", failure(status));
+        }
+    };
     let mut names = Vec::from_iter(ports.into_iter().map(|port| port.partition).filter(|name| !name.is_empty()));
     names.sort();
     names.dedup();

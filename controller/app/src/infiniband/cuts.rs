@@ -1,8 +1,14 @@
 //! What the end of the pause after a restore, or of a DPU's fence, changes for tenants on InfiniBand. It does no I/O.
 
-use std::collections::{BTreeSet, HashMap};
+use std::{
+    collections::{BTreeSet, HashMap},
+    sync::Arc,
+};
 
-use fleet::{HostRecord, SiteCache, infiniband::Standing};
+use fleet::{
+    HostRecord, IbPartition, SiteCache,
+    infiniband::{Port, Standing},
+};
 use proto::fabric::FabricStatus;
 use types::infiniband::{KeyPool, PKey};
 
@@ -18,6 +24,11 @@ pub(crate) fn keys_by_port(report: &FabricStatus, pool: KeyPool) -> HashMap<u64,
     keys
 }
 
+/// Returns the partition that a host's instance asks for on one of its ports.
+pub(super) fn asked_partition(site: &SiteCache, standing: &Standing<'_>, port: &Port) -> Option<Arc<IbPartition>> {
+    site.partitions.get(&standing.asked.get(&port.guid)?.to_string()).pop()
+}
+
 /// Returns a sentence for each host with a key that the restored database does not give it.
 pub(crate) fn cuts_by_resume(site: &SiteCache, switches: &rules::Site, report: &FabricStatus) -> BTreeSet<String> {
     let mut cuts = BTreeSet::new();
@@ -26,7 +37,7 @@ pub(crate) fn cuts_by_resume(site: &SiteCache, switches: &rules::Site, report: &
     for record in site.after("") {
         let Some(standing) = Standing::of(&record, switches) else { continue };
         for port in standing.stored.ports.iter().filter(|port| port.taken_by.is_none()) {
-            let asked = standing.asked.get(&port.guid).and_then(|id| site.partitions.get(&id.to_string()).pop());
+            let asked = asked_partition(site, &standing, port);
             for key in keys_by_port.remove(&port.guid.number()).unwrap_or_default() {
                 if asked.as_ref().is_none_or(|partition| partition.pkey != key) {
                     let host = &record.host.name;
@@ -46,7 +57,10 @@ pub(crate) fn cuts_by_resume(site: &SiteCache, switches: &rules::Site, report: &
 
 /// Says how the instance of a host keeps a key, if its tenant has a partition with that key.
 fn remedy(site: &SiteCache, record: &HostRecord, key: PKey) -> Option<String> {
-    let instance = record.instance.as_ref().filter(|_| !is_instance_gone(record))?;
+    if is_instance_gone(record) {
+        return None;
+    }
+    let instance = record.instance.as_ref()?;
     let mut partitions = site.partitions.all().into_iter();
     let partition = partitions.find(|one| one.pkey == key && one.tenant == instance.tenant && !one.is_terminating)?;
     Some(format!(", unless you run `sitectl instance update {} --ib {}`", instance.id, partition.metadata.name))
@@ -66,10 +80,12 @@ impl KeyChanges {
     pub(crate) fn of(site: &SiteCache, standing: &Standing<'_>) -> Self {
         let mut changes = Self::default();
         for port in standing.stored.ports.iter().filter(|port| port.taken_by.is_none() && !port.place.is_in_doubt()) {
-            let confirmed = port.wanted.filter(|_| port.is_confirmed).map(|membership| membership.pkey);
-            let mut present = BTreeSet::from_iter(port.surplus.iter().copied().chain(confirmed));
-            let asked = standing.asked.get(&port.guid).filter(|_| !standing.is_cut_off);
-            if let Some(partition) = asked.and_then(|id| site.partitions.get(&id.to_string()).pop())
+            let mut present = BTreeSet::from_iter(port.surplus.iter().copied());
+            if port.is_confirmed {
+                present.extend(port.wanted.map(|membership| membership.pkey));
+            }
+            if !standing.is_cut_off
+                && let Some(partition) = asked_partition(site, standing, port)
                 && !present.remove(&partition.pkey)
             {
                 changes.joined.insert(partition.metadata.name.clone());

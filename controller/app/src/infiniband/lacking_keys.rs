@@ -9,7 +9,7 @@ use fleet::{
 use proto::{MachineId, fabric::FabricStatus};
 use types::infiniband::{Guid, PKey};
 
-use super::cuts::keys_by_port;
+use super::cuts::{asked_partition, keys_by_port};
 use crate::interlocks::is_instance_gone;
 
 /// The keys that the restored database gives to ports which lack them today.
@@ -52,7 +52,7 @@ pub(crate) fn lacking_keys(site: &SiteCache, switches: &rules::Site, report: &Fa
         }
         let host = &record.host;
         for port in standing.stored.ports.iter().filter(|port| !port.place.is_in_doubt()) {
-            let asked = standing.asked.get(&port.guid).and_then(|id| site.partitions.get(&id.to_string()).pop());
+            let asked = asked_partition(site, &standing, port);
             let Some(partition) = asked.filter(|partition| !has_key(&port.guid, partition.pkey)) else { continue };
             let doubt = LostDoubt {
                 host: host.id.clone(),
@@ -92,7 +92,7 @@ pub(crate) fn lacking_keys(site: &SiteCache, switches: &rules::Site, report: &Fa
 
 /// Says that the fabric cannot confirm the partitions that the backup has for a quarantined instance.
 fn unknown_partition(site: &SiteCache, instance: &Instance, standing: &Standing<'_>) -> String {
-    let asked = standing.asked.values().filter_map(|id| site.partitions.get(&id.to_string()).pop());
+    let asked = standing.stored.ports.iter().filter_map(|port| asked_partition(site, standing, port));
     let names = BTreeSet::from_iter(asked.map(|partition| format!("`{}`", partition.metadata.name)));
     let names = if names.is_empty() { "none".to_owned() } else { Vec::from_iter(names).join(", ") };
     types::one_line(&format!(

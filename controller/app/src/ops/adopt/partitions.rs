@@ -14,7 +14,10 @@ use super::adoption::{Adoption, refusal};
 use crate::{
     infiniband::{freed_keys, keys_by_port, next_key},
     interlocks::Served,
-    ops::{error::OpError, infiniband::change_ports},
+    ops::{
+        error::OpError,
+        infiniband::{asks_for, change_ports},
+    },
 };
 
 impl Adoption<'_> {
@@ -63,7 +66,9 @@ impl Adoption<'_> {
     /// Removes the partition that the backup has for the key of a later one. A key is only given out again once its partition is
     /// gone. Deleting it in the usual way would never end, because that waits until no port has the key.
     async fn remove_former_partition(&mut self, former: &IbPartition) -> Result<(), OpError> {
-        let (key, name, tenant) = (former.pkey, &former.metadata.name, &former.tenant);
+        let key = former.pkey;
+        let name = &former.metadata.name;
+        let tenant = &former.tenant;
         let holder = format!("the InfiniBand key {key} belongs to partition `{name}` of {tenant}");
         let mut reports = self.reports.values().flatten();
         if let Some(member) = reports.find(|other| asks_for(&other.config, former.id)) {
@@ -91,8 +96,8 @@ impl Adoption<'_> {
         Ok(())
     }
 
-    /// Assigns each port of the stored instance the partition whose key it has already. The driver assigns nothing while the
-    /// site is paused, so the ports would otherwise seem to be leaving their partition.
+    /// Assigns each port of the stored instance the partition whose key it has already. The driver does so only if the rules
+    /// call the host a member, and would take the key from a port without an assignment while they give no answer.
     pub(super) async fn keep_memberships(&mut self) -> Result<(), OpError> {
         let record = self.tx.host_record(&self.reported.host).await?;
         let standing = Standing::of(&record, self.ops.queries.switches());
@@ -171,12 +176,6 @@ impl Adoption<'_> {
         }
         Ok(keys)
     }
-}
-
-/// Returns true if an instance's config has an interface in a partition.
-fn asks_for(config: &forge::InstanceConfig, partition: IbPartitionId) -> bool {
-    let mut interfaces = config.infiniband.iter().flat_map(|wishes| &wishes.ib_interfaces);
-    interfaces.any(|interface| partition_of(interface) == Some(partition))
 }
 
 /// Returns the name that a partition gets when an adoption makes it again.

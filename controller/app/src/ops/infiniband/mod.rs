@@ -11,5 +11,6 @@ mod word;
 
 pub(super) use interfaces::{has_ports_for, interface_status, link_trouble};
 pub(super) use inventory::{change_ports, parse_ports, store_ports};
+pub(super) use partitions::asks_for;
 pub(super) use repair::accept_ports;
 pub(super) use word::Word;

@@ -1,6 +1,6 @@
 //! Creates, changes, deletes and finds partitions.
 
-use fleet::{AmbiguousName, IbPartition, IbPartitionId, Instance, SiteCache, network::Claims};
+use fleet::{AmbiguousName, IbPartition, IbPartitionId, SiteCache, infiniband::partition_of, network::Claims};
 use proto::{ConfigVersion, common, forge};
 use types::{Timestamp, infiniband::PKey};
 
@@ -25,6 +25,12 @@ const PKEY: &str = "config.pkey";
 const MAX_IDS: usize = 1_000;
 /// Limit for the partitions that a tenant creates itself: all share one pool of keys.
 const MAX_OF_TENANT: usize = 16;
+
+/// Returns true if an instance's config has an interface in a partition.
+pub(in crate::ops) fn asks_for(config: &forge::InstanceConfig, partition: IbPartitionId) -> bool {
+    let mut interfaces = config.infiniband.iter().flat_map(|wishes| &wishes.ib_interfaces);
+    interfaces.any(|interface| partition_of(interface) == Some(partition))
+}
 
 impl Operations {
     /// Creates a partition. Its key is one that no partition has, and that the agent has read on no port.
@@ -161,13 +167,10 @@ impl Operations {
         let (mut tx, site) = self.begin_alone(caller).await?;
         let mut partition =
             tx.partition(id).await?.filter(|one| caller.sees(&one.tenant)).ok_or_else(|| unknown(id))?;
-        let names_it = |instance: &&Instance| {
-            let mut interfaces = instance.config.infiniband.iter().flat_map(|all| &all.ib_interfaces);
-            interfaces.any(|one| partition_id("", one.ib_partition_id.as_ref()).is_ok_and(|named| named == id))
-        };
         let name = partition.metadata.name.clone();
         let hosts = site.hosts_using(fleet::Used::Tenant(&partition.tenant));
-        let users = hosts.iter().filter_map(|record| record.instance.as_ref()).filter(names_it);
+        let instances = hosts.iter().filter_map(|record| record.instance.as_ref());
+        let users = instances.filter(|instance| asks_for(&instance.config, id));
         if let Some(refusal) = refusal_by_users(caller, &format!("partition `{name}` is used by"), users) {
             return Err(refusal.into());
         }

@@ -206,8 +206,11 @@ impl Operations {
 
     /// Says which partitions the instance joins and leaves once its DPU is accepted. The dry run has lines of its own for that.
     fn survey_keys(&self, survey: &mut Survey, site: &SiteCache, record: &HostRecord, dpu: &Dpu) {
-        let instance = record.instance.as_ref().filter(|_| !is_instance_gone(record));
-        let Some((instance, standing)) = instance.zip(Standing::of(record, self.queries.switches())) else { return };
+        if is_instance_gone(record) {
+            return;
+        }
+        let Some(instance) = &record.instance else { return };
+        let Some(standing) = Standing::of(record, self.queries.switches()) else { return };
         let KeyChanges { joined, lost } = KeyChanges::of(site, &standing);
         let whom = format!("instance {} of {}", instance.id_and_name(), instance.tenant);
         let sentence = |verb: &str, what: String| {
