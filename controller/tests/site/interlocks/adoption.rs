@@ -317,14 +317,17 @@ async fn an_address_that_the_backup_has_for_another_instance_is_not_taken_from_i
 
 #[tokio::test]
 async fn the_numbers_of_a_vpc_that_the_backup_still_has_are_not_shared() {
-    let site = free_site(1).await;
+    let site = free_site(2).await;
     let former = site.vpc("former", &["10.30.0.0/24"]).await;
+    let ended = rent(&site, 2, &former).await;
     let backup = Backup::of(&site).await;
+    end(&site, 2, &ended).await;
     site.write(async |tx| tx.remove_vpc(&former).await.unwrap()).await;
     rent(&site, 1, &site.create_vpc().await).await;
 
-    let site = backup.restore_and_hear(site, 1).await;
-    assert!(refusal(&site).await.contains("belongs to VPC `former`"));
+    let site = backup.restore_and_hear(site, 2).await;
+    let refusal = refusal(&site).await;
+    assert!(refusal.contains("belongs to VPC `former`") && refusal.contains("quarantined host-2,"), "{refusal}");
 }
 
 #[tokio::test]

@@ -24,10 +24,6 @@ use crate::{
     },
 };
 
-/// A paused site deletes no VPC.
-const IF_DELETED: &str = "If that was deleted after the backup, resume with `--force`, delete it and its instances \
-    again, and adopt once it is gone. It stays until you have quarantined the hosts of those instances, and accepted their DPUs";
-
 impl<'a> Adoption<'a> {
     /// Returns the VPC of each reported port, in their order.
     pub(super) async fn restore_vpcs(&mut self) -> Result<Vec<Vpc>, OpError> {
@@ -94,11 +90,29 @@ impl<'a> Adoption<'a> {
         for net in &port.nets {
             let Some(vpc) = self.tx.overlapping_vpc(*net).await? else { continue };
             if vpc.vni != port.wire.vpc_vni || vpc.tenant != tenant || vpc.virtualization != port.virtualization {
-                return Err(refusal(format!("{net} is in VPC `{}` of {}. {IF_DELETED}", vpc.name, vpc.tenant)));
+                return Err(refusal(format!("{net} is in {}", self.describe_obstacle(&vpc))));
             }
             found = Some(vpc);
         }
         Ok(found)
+    }
+
+    /// Names a VPC of the backup that is in the way, and says how it goes. A paused site deletes no VPC.
+    fn describe_obstacle(&self, vpc: &Vpc) -> String {
+        let mut text = format!("VPC `{}` of {}", vpc.name, vpc.tenant);
+        if self.cache.is_deleting_vpc(vpc.id) {
+            text += ", which is being deleted. Adopt once it is gone";
+        } else {
+            text += ". If that was deleted after the backup, resume with `--force`, delete it and its instances again, and \
+                     adopt once it is gone";
+        }
+        let users = self.cache.hosts_using(Used::Vpc(vpc.id));
+        let hosts = BTreeSet::from_iter(users.iter().map(|record| record.host.name.as_str()));
+        if !hosts.is_empty() {
+            let hosts = Vec::from_iter(hosts).join(", ");
+            text += &format!(". It stays until you have quarantined {hosts}, and accepted the DPUs there");
+        }
+        text
     }
 
     async fn make_vpc(&mut self, tenant: &str, port: &ReportedPort) -> Result<Vpc, OpError> {
@@ -177,7 +191,7 @@ impl<'a> Adoption<'a> {
         let vpcs = self.tx.vpcs().await?;
         let holder = vpcs.iter().find(|vpc| vpc.vni == vni || vpc.prefixes.iter().any(|prefix| prefix.vni == vni));
         Err(refusal(match holder {
-            Some(vpc) => format!("the VNI {vni} belongs to VPC `{}` of {}. {IF_DELETED}", vpc.name, vpc.tenant),
+            Some(vpc) => format!("the VNI {vni} belongs to {}", self.describe_obstacle(vpc)),
             None => format!("the VNI {vni} is in use: see `sitectl claim list`"),
         }))
     }
