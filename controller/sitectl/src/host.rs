@@ -399,17 +399,18 @@ pub(crate) fn show(host: &HostDetail) -> String {
     let waits = summary.requests.iter().filter(|request| !request.waits_for.is_empty());
     let waits: Vec<_> = waits.map(|request| format!("{} waits for {}", request.kind, request.waits_for)).collect();
     let network = if host.use_admin_network { "admin" } else { "tenant" };
-    let blocked = match summary.quarantine_leaves_open.as_str() {
-        "" => "all traffic is blocked".to_owned(),
-        open => format!("traffic is blocked, except {open}"),
+    let effect = if !summary.quarantine_waits_for.is_empty() {
+        format!("not in effect yet: it waits for {}", summary.quarantine_waits_for)
+    } else if summary.quarantine_leaves_open.is_empty() {
+        "all traffic is blocked".to_owned()
+    } else {
+        format!("traffic is blocked, except {}", summary.quarantine_leaves_open)
     };
     let quarantine = match host.quarantine_reason.as_str() {
         _ if !summary.quarantined => String::new(),
-        _ if !summary.quarantine_waits_for.is_empty() => {
-            format!("not in effect yet: it waits for {}", summary.quarantine_waits_for)
-        }
-        "" => blocked,
-        reason => format!("{blocked}: {reason}"),
+        "" => effect,
+        reason if summary.quarantine_waits_for.is_empty() => format!("{effect}: {reason}"),
+        reason => format!("{effect}; its reason is: {reason}"),
     };
     let power = power::in_words(&summary, now);
     let mut parts = vec![fields(&[

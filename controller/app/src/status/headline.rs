@@ -6,14 +6,17 @@ use rules::{AlertSeen, Purpose, RuleSet};
 
 use super::gravity::{Gravity, RankedAlerts};
 
+/// Returns the words for a host that is listed as quarantined.
+pub(super) fn quarantine_remark(record: &HostRecord) -> &'static str {
+    if record.dpu_without_quarantine().is_some() { "the backup's quarantine is not in effect" } else { "in quarantine" }
+}
+
 /// `host` has to have its reason, its requests, and why it is withheld.
 pub(super) fn headline(host: &HostSummary, record: &HostRecord, rules: &RuleSet, alerts: &RankedAlerts) -> String {
     let own = own_reason(host);
     let mut parts = Vec::new();
-    if record.dpu_without_quarantine().is_some() {
-        parts.push("the backup's quarantine is not in effect".to_owned());
-    } else if host.quarantined {
-        parts.push("in quarantine".to_owned());
+    if host.quarantined {
+        parts.push(quarantine_remark(record).to_owned());
     }
     parts.push(own.clone());
     if let Some((gravity, seen)) = alerts.gravest() {

@@ -31,6 +31,20 @@ impl HostRecord {
         self.diverged_dpus().find(|dpu| !self.runs_quarantine(dpu))
     }
 
+    /// Returns a DPU that has not reported the version which has the host's quarantine. A fenced DPU that does not get that
+    /// version is not waited for.
+    #[must_use]
+    pub fn dpu_yet_to_confirm_quarantine(&self) -> Option<&Dpu> {
+        if !self.is_quarantined() {
+            return None;
+        }
+        self.dpus.iter().find(|dpu| {
+            let gets_it = self.numbers_of(&dpu.id).held.is_none() || self.has_quarantine_for_fenced();
+            let observed = self.observations.get(&dpu.id).and_then(|seen| seen.observed_network_version);
+            gets_it && observed != Some(self.host.desired_network_version)
+        })
+    }
+
     /// Returns true if a quarantine cuts the host off, or is on its way to do that.
     #[must_use]
     pub fn is_cut_off_by_quarantine(&self) -> bool {

@@ -63,15 +63,21 @@ pub(super) fn host(record: &HostRecord, purposes: &Purposes) -> site::HostSummar
 
 /// Says what keeps a host's quarantine from being in effect. It is empty if nothing does.
 fn quarantine_wait(record: &HostRecord) -> String {
-    match record.dpu_without_quarantine() {
-        Some(dpu) => {
-            format!(
-                "`sitectl dpu quarantine {}` to be repeated if it is still wanted, since {} is fenced without it",
-                record.host.name, dpu.name
-            )
-        }
-        None => app::fabric::quarantine_wait(record),
+    if let Some(dpu) = record.dpu_without_quarantine() {
+        return format!(
+            "`sitectl dpu quarantine {}` to be repeated if it is still wanted, since {} is fenced without it",
+            record.host.name, dpu.name
+        );
     }
+    let mut waits = Vec::new();
+    if let Some(dpu) = record.dpu_yet_to_confirm_quarantine() {
+        waits.push(format!("{} to confirm its configuration", dpu.name));
+    }
+    let for_fabric = app::fabric::quarantine_wait(record);
+    if !for_fabric.is_empty() {
+        waits.push(for_fabric);
+    }
+    waits.join(", and for ")
 }
 
 pub(super) fn dpu(ops: &app::ops::Operations, record: &HostRecord, dpu: &Dpu) -> site::DpuStatus {

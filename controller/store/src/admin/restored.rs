@@ -76,7 +76,7 @@ impl Tx {
     }
 
     /// A quarantine from an earlier recovery may have ended since the backup, so it must not reach a DPU that this restore fences.
-    /// It stays for a host whose earlier recovery is not over.
+    /// It stays for a host whose earlier recovery is not over, until a DPU shows that this has gone on since.
     async fn end_quarantines_for_fenced(&mut self) -> Result<()> {
         for host in self.hosts_with_finding(FindingId::FENCED_QUARANTINE).await? {
             if self.host_record(&host).await?.fenced_dpu().is_none() {

@@ -91,6 +91,8 @@ async fn a_quarantine_is_in_effect_once_the_ports_are_out() {
     assert_eq!((site.keys(1).await, site.keys(2).await), (vec![0x1a; 2], vec![0; 2]));
     assert!(site.detail(2).await.summary.unwrap().quarantine_waits_for.contains("2 InfiniBand ports"));
     site.round().await;
+    assert_eq!(site.detail(2).await.summary.unwrap().quarantine_waits_for, "host-2-dpu0 to confirm its configuration");
+    site.acknowledge_all(2).await;
     assert_eq!(
         (site.detail(2).await.summary.unwrap().quarantine_waits_for, reach(&site).await.0),
         (String::new(), false)
@@ -148,7 +150,7 @@ async fn a_guid_has_one_host() {
     site.inventory(2, copied()).await.unwrap();
     site.round().await;
     assert_eq!((site.keys(1).await, site.keys(2).await), (vec![0x1a; 2], vec![0]));
-    assert!(matches!(&site.alerts(2).await[..], [alert] if alert.ends_with("is host-1's")));
+    assert!(matches!(&site.alerts(2).await[..], [alert] if alert.contains("was host-1's when")));
     assert!(site.allocate(site.request(2, json!(null))).await.is_err());
 
     // The adapter has moved.

@@ -134,8 +134,11 @@ async fn a_search_lists_exact_matches_first_and_host_show_never_guesses() {
 async fn instance_show_says_that_its_host_is_quarantined() {
     let site = described_site().await;
     assert_eq!(site.json("instance show host-2").await["quarantined"], false);
-    site.expect(&[("dpu quarantine host-2", 0, ""), ("instance show host-2", 0, "all traffic of its host is blocked")])
-        .await;
+    site.expect(&[
+        ("dpu quarantine host-2", 0, ""),
+        ("instance show host-2", 0, "it waits for host-2-dpu0 to confirm"),
+    ])
+    .await;
     assert_eq!(site.json("instance show host-2").await["quarantined"], true);
 }
 

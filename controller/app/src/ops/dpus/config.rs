@@ -18,7 +18,7 @@ use crate::{
         caller::{Caller, Permission},
         context::Operations,
         error::OpError,
-        restore::fencing::{RunningVersions, fence, fenced},
+        restore::fencing::{RunningVersions, fence, fenced, version_since_fencing},
     },
 };
 
@@ -62,8 +62,8 @@ impl Operations {
             return Err(self.unknown_dpu(id, poll.running).await);
         };
         let held = record.numbers_of(id).held;
-        if held.is_none()
-            && let Some(found) = poll.running.never_assigned(&self.store, dpu, record, Timestamp::now())
+        if let Some(found) = poll.running.never_assigned(&self.store, dpu, record, Timestamp::now())
+            && held.is_none_or(|former| version_since_fencing(&former, &found).is_some())
         {
             let mut tx = self.begin_even_if_paused(caller).await?;
             // An operator may have accepted the DPU while this poll waited for the database. The poll is refused even then,

@@ -17,6 +17,7 @@ use super::{
 };
 use crate::{
     findings::INSTANCE_REFUSAL,
+    infiniband::quarantine_wait,
     ops::{
         held_release::is_release_held,
         infiniband::{interface_status, link_trouble},
@@ -42,7 +43,7 @@ pub(super) fn tenant_view(
     let pending = pending.or_else(|| unconfirmed_service(&instance, record));
     let infiniband = interface_status(&instance, record, queries.switches());
     let is_unconfirmed = infiniband.as_ref().is_some_and(|status| status.configs_synced == sync(false));
-    let why_unconfirmed = if record.is_cut_off_by_quarantine() {
+    let why_unconfirmed = if record.is_cut_off_by_quarantine() && quarantine_wait(record).is_empty() {
         "its InfiniBand ports are kept out of their partitions"
     } else {
         "InfiniBand has not confirmed the configuration yet"

@@ -1,6 +1,8 @@
 //! Fences DPUs that run a version that this site never assigned. It is from another database, perhaps for a tenant that
 //! this one does not know, so the DPU gets no configuration until an operator accepts that with `sitectl dpu accept`.
 
+use std::borrow::Cow;
+
 use fleet::{
     AppliedReport, ApplyMode, Dpu, Enforced, HELD_SOURCE, HeldVersions, HostRecord, InstanceId, Observation,
     RUNS_QUARANTINE,
@@ -10,7 +12,11 @@ use rules::Purpose;
 use store::{Store, StoreError, Tx};
 use types::{HealthAlert, HealthReport, Timestamp};
 
-use crate::{interlocks::Served, ops::error::OpError, rule_packs::RuleQueries};
+use crate::{
+    interlocks::{FENCED_QUARANTINE, Served},
+    ops::error::OpError,
+    rule_packs::RuleQueries,
+};
 
 /// The versions that a DPU reports as running.
 #[derive(Debug, Clone, Copy, Default)]
@@ -58,6 +64,36 @@ fn is_foreign(observed: ConfigVersion, desired: ConfigVersion) -> bool {
     observed != desired && observed.number() >= desired.number()
 }
 
+/// Returns the version that a fenced DPU has been given since its fencing, if `found` shows one. The database is then a backup
+/// from the middle of a recovery, and that recovery has gone on without it.
+pub(in crate::ops) fn version_since_fencing(former: &HeldVersions, found: &HeldVersions) -> Option<ConfigVersion> {
+    let version = found.observed_network_version?;
+    let is_later = Some(version) != former.observed_network_version && version.micros() > former.since.micros();
+    is_later.then_some(version)
+}
+
+/// Removes what an earlier recovery has noted about a DPU, which has got the `version` since.
+async fn forget_earlier_recovery(
+    tx: &mut Tx,
+    record: &HostRecord,
+    dpu: &Dpu,
+    version: ConfigVersion,
+) -> Result<(), StoreError> {
+    forget_quarantine_of(tx, dpu).await?;
+    // An operator may have repeated the quarantine after this restore.
+    if record.finding(&dpu.host, FENCED_QUARANTINE.id()).is_some_and(|order| order.at.micros() < version.micros()) {
+        tx.remove_finding(&dpu.host, FENCED_QUARANTINE.id()).await?;
+    }
+    Ok(())
+}
+
+/// Removes that a fenced DPU runs a quarantine, and what it has served before that.
+async fn forget_quarantine_of(tx: &mut Tx, dpu: &Dpu) -> Result<(), StoreError> {
+    tx.remove_finding(&dpu.id, Served::BEFORE_QUARANTINE.id()).await?;
+    tx.remove_finding(&dpu.id, RUNS_QUARANTINE.id()).await?;
+    Ok(())
+}
+
 /// Fences a DPU at what it runs, and raises an alert with the probe and classifications of the host's rules.
 pub(in crate::ops) async fn fence(
     tx: &mut Tx,
@@ -69,7 +105,14 @@ pub(in crate::ops) async fn fence(
 ) -> Result<(), StoreError> {
     tx.hold(&dpu.id, held).await?;
     // Each report of the DPU comes here again.
-    let since = record.numbers_of(&dpu.id).held.map_or(held.since, |former| former.since);
+    let former = record.numbers_of(&dpu.id).held;
+    let since = former.map_or(held.since, |former| former.since);
+    let mut record = Cow::Borrowed(record);
+    if let Some(version) = former.and_then(|former| version_since_fencing(&former, held)) {
+        forget_earlier_recovery(tx, &record, dpu, version).await?;
+        record = Cow::Owned(tx.host_record(&dpu.host).await?);
+    }
+    let record = record.as_ref();
     let is_quarantined = tx.with_holdings(|table| table.of(&dpu.id)?.enforced.as_ref().map(Enforced::is_quarantined));
     let mut message = format!("{}. {}", why(held), way_out(record, dpu, runs));
     if is_quarantined == Some(true) {
@@ -111,8 +154,7 @@ pub(in crate::ops) async fn unfence(
     }
     store.accept_lost(&dpu.id);
     tx.release_hold(&dpu.id).await?;
-    tx.remove_finding(&dpu.id, Served::BEFORE_QUARANTINE.id()).await?;
-    tx.remove_finding(&dpu.id, RUNS_QUARANTINE.id()).await?;
+    forget_quarantine_of(tx, dpu).await?;
     tx.remove_health_report(&dpu.id, HELD_SOURCE).await?;
     Ok(())
 }

@@ -10,8 +10,13 @@ use tonic::Request;
 use super::{Backup, adopt_all, config_of, end, free_site, rent};
 use crate::{
     interlocks::database::{accept, resume},
-    support::{DPUS, Desk, dpu, host},
+    support::{DPUS, Desk, ManagedSite, dpu, host},
 };
+
+async fn summary(site: &ManagedSite) -> site::HostSummary {
+    let request = Request::new(site::HostRef { host: "host-1".into() });
+    site.operators.get_host(request).await.unwrap().into_inner().summary.unwrap()
+}
 
 #[tokio::test]
 async fn a_quarantine_gives_a_fenced_dpu_nothing_of_an_instance_that_has_ended() {
@@ -198,5 +203,44 @@ async fn a_quarantine_that_only_the_backup_has_is_neither_applied_nor_said_to_bl
         assert!(shown.contains("not in effect yet: it waits for `sitectl dpu quarantine host-1`"), "{shown}");
         let answer = desk.printed("dpu quarantine host-1 --clear").await;
         assert!(answer.ends_with("whose fenced DPU keeps what it runs"), "{answer}");
+    }
+}
+
+#[tokio::test]
+async fn a_backup_from_the_middle_of_a_recovery_repeats_no_quarantine_that_has_ended() {
+    for is_poll_first in [true, false] {
+        let operator = Caller::new(Role::Operator, None);
+        let site = free_site(1).await;
+        let vpc = site.create_vpc().await;
+        let first_backup = Backup::of(&site).await;
+        let ended = rent(&site, 1, &vpc).await;
+        let site = first_backup.restore_and_hear(site, 1).await;
+        resume(&site, true).await;
+        site.app.operations().set_quarantine(&operator, &host(1), None).await.unwrap();
+        assert!(summary(&site).await.quarantine_waits_for.contains("host-1-dpu0 to confirm"));
+        site.acknowledge_all(1).await;
+        assert_eq!(summary(&site).await.quarantine_waits_for, "");
+        let backup = Backup::of(&site).await;
+
+        adopt_all(&site, 1).await;
+        site.app.operations().clear_quarantine(&operator, &host(1)).await.unwrap();
+        end(&site, 1, &ended).await;
+        let later = rent(&site, 1, &vpc).await;
+        let (site, reports) = backup.restore(site, 1).await;
+        if is_poll_first {
+            let mut poll = ConfigPoll::default();
+            poll.running.network = reports[0].network_config_version.as_ref().map(|version| version.parse().unwrap());
+            assert!(site.app.operations().dpu_config(&operator, &dpu(1, 0), poll).await.is_err());
+        }
+        for report in reports {
+            site.report(report).await.unwrap();
+        }
+        site.config(&dpu(1, 0)).await.unwrap_err();
+        assert!(summary(&site).await.headline.contains("the backup's quarantine is not in effect"));
+
+        adopt_all(&site, 1).await;
+        let config = config_of(&site, 1, 0).await;
+        assert_eq!(config.instance_id, Some(later));
+        assert_eq!(config.managed_host_config.unwrap().quarantine_state, None);
     }
 }
