@@ -16,4 +16,10 @@ impl Answer {
     pub(super) fn unknown(reason: impl fmt::Display) -> Self {
         Self::Unknown(format!("{reason:#}"))
     }
+
+    /// Joins the answers of two probes of one question. A yes outweighs a missing answer, which a site may accept.
+    pub(super) fn or_worse(self, other: Self) -> Self {
+        let is_other_worse = matches!((&self, &other), (Self::No, _) | (Self::Unknown(_), Self::Yes(_)));
+        if is_other_worse { other } else { self }
+    }
 }

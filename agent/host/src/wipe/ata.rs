@@ -31,6 +31,8 @@ struct Features {
     has_overlay: bool,
     /// The drive supports a host protected area or its successor, the accessible max address.
     has_max_address: bool,
+    /// The drive lets the host address so many sectors.
+    sectors: u64,
     /// These are the lines of the section `Security`, with single spaces between their words.
     security: Vec<String>,
 }
@@ -43,7 +45,11 @@ impl Features {
         ensure!(text.contains("Commands/features:") && has_end, "hdparm -I shows no whole list of features");
         let section = text.lines().skip_while(|line| !line.starts_with("Security:")).skip(1);
         let security = section.take_while(|line| line.starts_with(char::is_whitespace));
+        // There is a count for 28-bit addresses, and one for 48-bit ones.
+        let counts =
+            text.lines().filter_map(|line| line.split_once("user addressable sectors:")?.1.trim().parse().ok());
         Ok(Self {
+            sectors: counts.max().unwrap_or(0),
             sanitize: ["CRYPTO_SCRAMBLE_EXT", "BLOCK_ERASE_EXT", "OVERWRITE_EXT"].map(|name| text.contains(name)),
             has_overlay: text.contains("Device Configuration Overlay"),
             // hdparm has no name for the successor, and prints its word and bit.
@@ -125,24 +131,23 @@ fn erase_as_master(job: &Job, features: &Features) -> Result<()> {
 
 /// Removes a host protected area and an overlay. Returns whether the drive still hides sectors from the kernel.
 fn reveal_sectors(job: &Job, features: &Features) -> Result<Answer> {
-    match answer_of(remove_limits(job, features))? {
+    let hidden = match answer_of(remove_limits(job, features))? {
         Answer::Unknown(reason) if !features.has_max_address && !features.has_overlay => {
             // The drive lists no feature that could hide a sector.
             job.note_unknown(QUESTION, &reason);
-            Ok(Answer::No)
+            Answer::No
         }
-        answer => Ok(answer),
-    }
+        answer => answer,
+    };
+    Ok(hidden.or_worse(beyond_kernel(job, bytes_of(job, features.sectors))?))
 }
 
 fn remove_limits(job: &Job, features: &Features) -> Result<Answer> {
-    let (visible, native) = max_sectors(&job.run("hdparm", &["-N", &job.device])?)
-        .context("hdparm -N shows no plausible count, as behind a controller that returns no ATA registers")?;
+    let (visible, native) = read_max_sectors(job)?;
     if visible < native {
         job.say(format_args!("removing a host protected area of {} sectors", native - visible));
         job.tolerate("remove it", job.run("hdparm", &["-N", &format!("p{native}"), &job.device]))?;
-        job.rescan()?;
-        if !kernel_reaches(job, native) {
+        if !has_grown_to(job, native)? {
             return Ok(Answer::Yes("has a host protected area".to_owned()));
         }
     }
@@ -154,22 +159,33 @@ fn remove_limits(job: &Job, features: &Features) -> Result<Answer> {
     if native < real {
         job.say(format_args!("removing an overlay that hides {} sectors", real - native));
         job.tolerate("remove it", job.run("hdparm", &[CONFIRMED, "--dco-restore", &job.device]))?;
-        job.rescan()?;
-        if !kernel_reaches(job, real) {
+        if !has_grown_to(job, real)? {
             return Ok(Answer::Yes("has an overlay that hides sectors".to_owned()));
         }
     }
     beyond_kernel(job, bytes_of(job, real))
 }
 
+/// Asks the drive for its visible and its native sector count.
+fn read_max_sectors(job: &Job) -> Result<(u64, u64)> {
+    max_sectors(&job.run("hdparm", &["-N", &job.device])?)
+        .context("hdparm -N shows no plausible count, as behind a controller that returns no ATA registers")
+}
+
+/// Returns true if the kernel or the drive itself shows so many sectors, after a command that has removed a limit.
+fn has_grown_to(job: &Job, sectors: u64) -> Result<bool> {
+    job.rescan()?;
+    if matches!(&job.volumes()[..], [volume] if volume.bytes >= bytes_of(job, sectors)) {
+        return Ok(true);
+    }
+    let counts = job.tolerate("read its size again", read_max_sectors(job))?;
+    Ok(counts.is_some_and(|(visible, _)| visible >= sectors))
+}
+
 /// Returns the size of so many of the drive's sectors.
 fn bytes_of(job: &Job, sectors: u64) -> u64 {
     let sector_bytes = job.volumes().first().map_or(0, |volume| volume.sector_bytes);
     sectors.saturating_mul(sector_bytes.max(512))
-}
-
-fn kernel_reaches(job: &Job, sectors: u64) -> bool {
-    matches!(&job.volumes()[..], [volume] if volume.bytes >= bytes_of(job, sectors))
 }
 
 /// Parses the visible and the native sector count from the output of `hdparm -N`. Returns `None` if they cannot be true:

@@ -50,12 +50,12 @@ pub(super) fn restore(job: &Job, identity: Identity) -> Result<Answer> {
     if !identity.manages_namespaces() {
         return Ok(Answer::No);
     }
-    answer_of(hidden_capacity(job, &ids.attached))
+    let unallocated = answer_of(unallocated_capacity(job))?;
+    Ok(unallocated.or_worse(answer_of(compare_with_kernel(job, &ids.attached))?))
 }
 
-/// Asks for the capacity outside all namespaces, which can have the data of deleted ones, and for that which the kernel does
-/// not show of the `attached` ones.
-fn hidden_capacity(job: &Job, attached: &[u32]) -> Result<Answer> {
+/// Asks for the capacity outside all namespaces, which can have the data of deleted ones.
+fn unallocated_capacity(job: &Job) -> Result<Answer> {
     let Identity { total_bytes, unallocated_bytes, .. } = identify(job)?;
     let capacity = total_bytes.max(job.addressable_bytes());
     if unallocated_bytes > capacity - nearly(capacity) {
@@ -64,6 +64,11 @@ fn hidden_capacity(job: &Job, attached: &[u32]) -> Result<Answer> {
     if total_bytes == 0 {
         return Ok(Answer::unknown("it manages namespaces, but reports no capacity"));
     }
+    Ok(Answer::No)
+}
+
+/// Asks for the sizes of the `attached` namespaces, and returns whether the kernel shows less.
+fn compare_with_kernel(job: &Job, attached: &[u32]) -> Result<Answer> {
     let mut attached_bytes: u64 = 0;
     for id in attached {
         attached_bytes = attached_bytes.saturating_add(read(job, *id)?.bytes);

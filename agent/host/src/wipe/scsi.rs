@@ -50,10 +50,7 @@ pub(super) fn prepare(job: &Job) -> Result<(Vec<Method>, Answer)> {
         hidden = answer_of(restore_capacity(job))?;
     }
     job.rescan()?;
-    if hidden == Answer::No {
-        hidden = answer_of(compare_with_kernel(job))?;
-    }
-    Ok((methods, hidden))
+    Ok((methods, hidden.or_worse(answer_of(compare_with_kernel(job))?)))
 }
 
 /// Asks the drive for its size, and returns whether the kernel shows less.

@@ -11,7 +11,7 @@ use crate::{
 fn identify(commands: &str, enabled: bool, frozen: bool, enhanced: bool) -> Output {
     let not = |is: bool| if is { "" } else { "not" };
     prints(format!(
-        "Commands/features:\n\tEnabled\tSupported:\n\t   *\t{commands}\nSecurity: \n\tMaster password revision code = 65534\n\
+        "\tLBA48  user addressable sectors:        2049\nCommands/features:\n\tEnabled\tSupported:\n\t   *\t{commands}\nSecurity: \n\tMaster password revision code = 65534\n\
          \t\tsupported\n\t{}\tenabled\n\tnot\tlocked\n\t{}\tfrozen\n\tnot\texpired: security count\n\
          \t{}\tsupported: enhanced erase\n\t2min for SECURITY ERASE UNIT.\nChecksum: correct\n",
         not(enabled),
@@ -120,6 +120,36 @@ fn a_drive_that_an_earlier_try_has_made_whole_is_not_overwritten_while_the_kerne
         });
         assert_eq!(result.error, "has 4608 bytes that the kernel does not show, and no method erases hidden capacity");
     }
+}
+
+#[test]
+fn a_size_that_the_drive_reports_counts_even_if_its_other_answers_are_missing_or_excused() {
+    for (features, is_known) in [("SMART feature set", false), ("Host Protected Area feature set", true)] {
+        let host = host();
+        host.write("sys/block/sda/size", "2040");
+        let result = wiped_by(&host, with_known_limit(&host, is_known, 0), move |line| match line {
+            "hdparm -I /dev/sda" => identify(features, false, true, false),
+            _ => fails(9, "Invalid command operation code"),
+        });
+        assert!(result.error.starts_with("has 4608 bytes that the kernel does not show"), "{result:?}");
+    }
+}
+
+#[test]
+fn a_removed_area_that_the_kernel_does_not_show_yet_is_named_so_at_the_first_try() {
+    let host = host();
+    host.write("sys/block/sda/size", "1024");
+    let mut visible = 1024;
+    let result = wiped(&host, move |line| match line {
+        "hdparm -I /dev/sda" => identify("Host Protected Area feature set", false, true, false),
+        "hdparm -N /dev/sda" => prints(format!(" max sectors   = {visible}/2049, HPA is enabled")),
+        "hdparm -N p2049 /dev/sda" => {
+            visible = 2049;
+            prints("")
+        }
+        _ => fails(9, "Invalid command operation code"),
+    });
+    assert!(result.error.contains("that the kernel does not show"), "{result:?}");
 }
 
 #[test]
