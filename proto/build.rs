@@ -70,6 +70,7 @@ fn main() -> Result<(), Box<dyn Error>> {
         .field_attribute("forge.InstanceStatus.actual", "#[serde(skip_serializing_if = \"Option::is_none\")]")
         .field_attribute("all_ports_partition_id", "#[serde(skip_serializing_if = \"Option::is_none\")]")
         .field_attribute("infiniband_interfaces", "#[serde(skip_serializing_if = \"Vec::is_empty\")]")
+        .field_attribute("site.Fabric.adapter_serials", "#[serde(skip_serializing_if = \"Vec::is_empty\")]")
         .field_attribute("quarantine_leaves_open", "#[serde(skip_serializing_if = \"String::is_empty\")]")
         .field_attribute("quarantine_waits_for", "#[serde(skip_serializing_if = \"String::is_empty\")]")
         .field_attribute("forge.DpuNetworkStatus.holdings", "#[serde(skip_serializing_if = \"Option::is_none\")]")

@@ -193,6 +193,7 @@ fn status(fabric: &Fabric) -> String {
         ("waived", fabric.waived.join(", ")),
         ("warning", fabric.warnings.join("; ")),
         ("keys", fabric.pool.clone()),
+        ("serial numbers", fabric.adapter_serials.join(", ")),
         ("ports", Vec::from_iter(counts.iter().map(|(state, count)| format!("{count} {state}"))).join(", ")),
     ]);
     let row = |port: &FabricPort| {

@@ -50,6 +50,7 @@ impl Exchange {
             pool: settings.pool.to_string(),
             managers: census.shown(),
             warnings,
+            adapter_serials: host.map(|host| HostPorts::of(host).shown_serials()).unwrap_or_default(),
             port_counts: PortState::ALL.iter().map(|state| (state.name().to_owned(), 0)).collect(),
             ..Default::default()
         };

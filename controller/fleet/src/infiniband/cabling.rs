@@ -172,7 +172,9 @@ impl Cabling {
         }
         match self.owners.get(cable) {
             Some(owner) => Some(owner),
-            None if self.left.contains(cable) && !was_there => Some("either host of an earlier mix-up"),
+            None if self.left.contains(cable) && !was_there => {
+                Some("either host of an earlier mix-up (answer again for this slot)")
+            }
             None => None,
         }
     }

@@ -90,6 +90,14 @@ impl AdapterSerials {
         self.vouched.retain(|serial, _| shown.contains(serial) || self.awaited.contains(serial));
     }
 
+    /// Returns the last reading.
+    pub(super) fn shown(&self) -> Vec<String> {
+        let mut shown = without(&self.known, &self.lost);
+        shown.extend_from_slice(&self.new);
+        shown.sort();
+        shown
+    }
+
     /// Returns true if the known serial numbers are surely those of the listed ports, so that the BMC can end a doubt. After an
     /// answer they can lack the named adapter's, or have that of another slot's foreign adapter.
     pub(super) fn can_witness(&self) -> bool {

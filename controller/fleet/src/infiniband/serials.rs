@@ -29,6 +29,12 @@ impl HostPorts {
         !self.serials.is_empty()
     }
 
+    /// Returns the serial numbers of the BMC's last reading, in order.
+    #[must_use]
+    pub fn shown_serials(&self) -> Vec<String> {
+        self.serials.shown()
+    }
+
     /// Takes in a reading of the BMC, which has an entry for each adapter. If it shows the known serial number of each, it ends
     /// the doubts that no BMC has raised. [`super::MovedAdapters`] ends the others, since other hosts' BMCs bear on those.
     pub fn take_serials(&mut self, reading: &[Option<String>]) {

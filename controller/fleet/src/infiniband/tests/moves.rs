@@ -353,6 +353,7 @@ fn a_replacement_that_the_bmc_has_shown_before_it_is_named_excuses_no_later_chan
     }
     row.adapters[0] = 9;
     row.read(0);
+    assert_eq!(row.hosts[0].shown_serials(), ["MT8", "MT9"]);
     survey_of(&mut row.hosts, &cables);
     assert!(row.hosts[0].ports.iter().all(|port| port.place.is_in_doubt()));
 }
