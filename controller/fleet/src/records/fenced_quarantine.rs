@@ -1,6 +1,8 @@
 //! Says whether a host is cut off while it has a fenced DPU. Such a DPU keeps what it runs, with or without a quarantine, so the
 //! database's word is not enough. Lists, tenants and InfiniBand go by this, while rules and operations go by the database.
 
+use types::Timestamp;
+
 use super::{
     declaration::{End, Repair, Stored, Times},
     dpu::Dpu,
@@ -31,17 +33,18 @@ impl HostRecord {
         self.diverged_dpus().find(|dpu| !self.runs_quarantine(dpu))
     }
 
-    /// Returns a DPU that has not reported the version which has the host's quarantine. A fenced DPU that does not get that
-    /// version is not waited for.
+    /// Returns a DPU that has not confirmed the host's quarantine. Only a report from after `restored_at` counts. A fenced DPU that
+    /// does not get the quarantine's version need not report that version.
     #[must_use]
-    pub fn dpu_yet_to_confirm_quarantine(&self) -> Option<&Dpu> {
+    pub fn dpu_yet_to_confirm_quarantine(&self, restored_at: Option<Timestamp>) -> Option<&Dpu> {
         if !self.is_quarantined() {
             return None;
         }
         self.dpus.iter().find(|dpu| {
+            let Some(seen) = self.observations.get(&dpu.id) else { return true };
             let gets_it = self.numbers_of(&dpu.id).held.is_none() || self.has_quarantine_for_fenced();
-            let observed = self.observations.get(&dpu.id).and_then(|seen| seen.observed_network_version);
-            gets_it && observed != Some(self.host.desired_network_version)
+            let lacks_it = gets_it && seen.observed_network_version != Some(self.host.desired_network_version);
+            lacks_it || Some(seen.observed_at) <= restored_at
         })
     }
 

@@ -115,7 +115,7 @@ impl SiteService {
             sla_seconds: rules.sla(&snapshot).and_then(|limit| u64::try_from(limit).ok()).unwrap_or_default(),
             withheld: blocker.as_ref().map(|blocker| blocker.describe(record)).unwrap_or_default(),
             alerts: BTreeSet::from_iter(alerts.iter().map(|alert| &alert.probe)).into_iter().cloned().collect(),
-            ..summary::host(record, rules.purposes())
+            ..summary::host(record, rules.purposes(), self.ops.reports_are_fresh_after())
         };
         let withheld_by = blocker.map(Blocker::cause).unwrap_or_default();
         (app::trouble::assessed(host, record, &withheld_by, &rules, &snapshot), alerts)

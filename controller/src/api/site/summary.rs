@@ -18,8 +18,8 @@ pub(super) fn time_text(at: Option<Timestamp>) -> String {
     at.map(|at| at.to_string()).unwrap_or_default()
 }
 
-/// Summary of a host from its rows, without its time limit, which the rules define.
-pub(super) fn host(record: &HostRecord, purposes: &Purposes) -> site::HostSummary {
+/// Summary of a host from its rows, without its time limit, which the rules define. Reports up to `restored_at` are a backup's.
+pub(super) fn host(record: &HostRecord, purposes: &Purposes, restored_at: Option<Timestamp>) -> site::HostSummary {
     let life = &record.life;
     let outcome = match life.outcome.kind {
         OutcomeKind::None => "",
@@ -47,7 +47,7 @@ pub(super) fn host(record: &HostRecord, purposes: &Purposes) -> site::HostSummar
         dpus_ready: u32::try_from(ready).unwrap_or(u32::MAX),
         quarantined: record.shows_quarantine(),
         quarantine_leaves_open: app::infiniband::quarantine_leaves_open(record),
-        quarantine_waits_for: quarantine_wait(record),
+        quarantine_waits_for: quarantine_wait(record, restored_at),
         instance_type: record.host.instance_type.clone().unwrap_or_default(),
         rack: record.host.rack.clone().unwrap_or_default(),
         serial: record.host.serial().unwrap_or_default().to_owned(),
@@ -62,7 +62,7 @@ pub(super) fn host(record: &HostRecord, purposes: &Purposes) -> site::HostSummar
 }
 
 /// Says what keeps a host's quarantine from being in effect. It is empty if nothing does.
-fn quarantine_wait(record: &HostRecord) -> String {
+fn quarantine_wait(record: &HostRecord, restored_at: Option<Timestamp>) -> String {
     if let Some(dpu) = record.dpu_without_quarantine() {
         return format!(
             "`sitectl dpu quarantine {}` to be repeated if it is still wanted, since {} is fenced without it",
@@ -70,7 +70,7 @@ fn quarantine_wait(record: &HostRecord) -> String {
         );
     }
     let mut waits = Vec::new();
-    if let Some(dpu) = record.dpu_yet_to_confirm_quarantine() {
+    if let Some(dpu) = record.dpu_yet_to_confirm_quarantine(restored_at) {
         waits.push(format!("{} to confirm its configuration", dpu.name));
     }
     let for_fabric = app::fabric::quarantine_wait(record);

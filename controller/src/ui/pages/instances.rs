@@ -51,7 +51,7 @@ pub(super) async fn load(sources: &PageSources, filters: Filters) -> Result<List
     let (mut rows, next) = index.page(order, filters.position(), row).await;
     for instance in &mut rows {
         instance.seen = TenantView::of(&sources.forge, instance.id).await?;
-        if let Some(record) = cache.host(&instance.host_id) {
+        if let Some(record) = cache.current(&instance.host_id) {
             instance.seen = instance.seen.clone().on(&sources.site.summary_and_alerts(&record).0);
         }
     }

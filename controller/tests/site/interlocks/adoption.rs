@@ -316,6 +316,30 @@ async fn an_address_that_the_backup_has_for_another_instance_is_not_taken_from_i
 }
 
 #[tokio::test]
+async fn what_dpus_used_in_the_middle_of_an_earlier_recovery_blocks_no_adoption() {
+    let site = free_site(2).await;
+    let vpc = site.create_vpc().await;
+    let first_backup = Backup::of(&site).await;
+    let ended = [rent(&site, 1, &vpc).await, rent(&site, 2, &vpc).await];
+    let former_address = config_of(&site, 1, 0).await.tenant_interfaces.remove(0).ip;
+    let site = first_backup.restore_and_hear(site, 2).await;
+    resume(&site, true).await;
+    let backup = Backup::of(&site).await;
+    adopt_all(&site, 2).await;
+    for (n, id) in [1, 2].into_iter().zip(&ended) {
+        end(&site, n, id).await;
+    }
+    let later = [rent(&site, 2, &vpc).await, rent(&site, 1, &vpc).await];
+    assert_eq!(config_of(&site, 2, 0).await.tenant_interfaces[0].ip, former_address);
+
+    let site = backup.restore_and_hear(site, 2).await;
+    adopt_all(&site, 2).await;
+    for (n, id) in [2, 1].into_iter().zip(later) {
+        assert_eq!(config_of(&site, n, 0).await.instance_id, Some(id));
+    }
+}
+
+#[tokio::test]
 async fn the_numbers_of_a_vpc_that_the_backup_still_has_are_not_shared() {
     let site = free_site(2).await;
     let former = site.vpc("former", &["10.30.0.0/24"]).await;

@@ -1,7 +1,8 @@
 //! Keeps the table of what DPUs use from a lost database.
 //!
 //! **Invariant.** Nothing that such a DPU has reported is given to anybody else, until that DPU has confirmed a
-//! configuration of this database. Silence, a restart of the controller and `sitectl dpu accept` do not end that.
+//! configuration of this database. Silence, a restart of the controller and `sitectl dpu accept` do not end that. Only a later
+//! configuration from a lost database does, whose report then replaces the earlier ones.
 //!
 //! **The failure that this prevents.** The database has as free whatever was given out after its backup. A second owner
 //! of a VNI would share a segment with the first.
@@ -17,6 +18,7 @@ use proto::{ConfigVersion, MachineId, forge::DpuHoldings};
 use store::{Store, StoreError, Tx};
 use types::Timestamp;
 
+use super::fencing::RunningVersions;
 use crate::{
     change::ChangeContext,
     interlocks::{LOST_RELEASE, Served, lost_instance},
@@ -47,6 +49,9 @@ impl ReportedUse<'_> {
         dpu: &Dpu,
         is_fenced: bool,
     ) -> Result<(), StoreError> {
+        if self.shows_later_configuration(store, record, dpu) {
+            Box::pin(self.replace(store)).await?;
+        }
         let has_witness = Served::before_quarantine(record, &dpu.id).is_some();
         // An older agent now reports this database's quarantine, which would hide what the DPU had.
         if has_witness && lost_instance(record).is_some() && self.holdings.is_none_or(|it| it.config.is_empty()) {
@@ -75,6 +80,28 @@ impl ReportedUse<'_> {
             return Box::pin(store.set_holdings(&dpu.id, None)).await;
         }
         Ok(())
+    }
+
+    /// Returns true if a lost database has configured the DPU since its last report. A backup from the middle of a recovery has
+    /// what the DPU used at that time, which may be another tenant's by now.
+    fn shows_later_configuration(self, store: &Store, record: &HostRecord, dpu: &Dpu) -> bool {
+        let former = record.observations.get(&dpu.id).and_then(|last| last.observed_network_version);
+        if self.seen.observed_network_version == former {
+            return false;
+        }
+        let unknown = RunningVersions::of_report(self.seen).never_assigned(store, dpu, record, self.seen.observed_at);
+        unknown.is_some_and(|versions| versions.observed_network_version.is_some())
+    }
+
+    /// Keeps only what this report names, if the table has the DPU.
+    async fn replace(self, store: &Store) -> Result<(), StoreError> {
+        let dpu = &self.seen.dpu;
+        let Some(mut holdings) = store.with_holdings(|table| table.of(dpu).cloned()) else { return Ok(()) };
+        holdings.tenant = None;
+        holdings.own.clear();
+        holdings.of_peers.clear();
+        self.add_to(&mut holdings);
+        store.set_holdings(dpu, Some(holdings)).await
     }
 
     /// Returns true if the DPU has the instance that the database has for it, but as one that is being released.

@@ -37,6 +37,12 @@ impl Operations {
         self.store.pause_notice()
     }
 
+    /// Returns the time after which a DPU's report cannot be from a restored backup, or `None` if there was no restore.
+    #[must_use]
+    pub fn reports_are_fresh_after(&self) -> Option<Timestamp> {
+        self.store.reports_are_fresh_after()
+    }
+
     /// Lists the DPUs that have not confirmed the restored database, and ends the pause if there are none or it is
     /// forced.
     pub async fn resume_site(

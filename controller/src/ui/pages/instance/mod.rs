@@ -67,7 +67,8 @@ pub(super) async fn load(sources: &PageSources, name: &str, filters: Filters) ->
     let reach = Reachability::of(sources, &cache, instance, &filters).await;
     let mut infiniband = super::infiniband::load(sources, record.host.id.as_str()).await?.ports;
     infiniband.retain(|port| !port.partition.is_empty());
-    let (summary, _) = sources.site.summary_and_alerts(&record);
+    let current = cache.current(&record.host.id);
+    let (summary, _) = sources.site.summary_and_alerts(current.as_ref().unwrap_or(&record));
     Ok(InstancePage {
         id: instance.id.to_string(),
         name: instance.metadata.name.clone(),

@@ -227,6 +227,7 @@ async fn a_backup_from_the_middle_of_a_recovery_repeats_no_quarantine_that_has_e
         end(&site, 1, &ended).await;
         let later = rent(&site, 1, &vpc).await;
         let (site, reports) = backup.restore(site, 1).await;
+        assert!(summary(&site).await.quarantine_waits_for.contains("host-1-dpu0 to confirm"));
         if is_poll_first {
             let mut poll = ConfigPoll::default();
             poll.running.network = reports[0].network_config_version.as_ref().map(|version| version.parse().unwrap());
