@@ -27,33 +27,38 @@ const ERASE_MEGABYTES_PER_SEC: u64 = 30;
 struct Features {
     /// The flags say whether the drive offers cryptographic erase, block erase and overwrite.
     sanitize: [bool; 3],
-    /// The drive supports a device configuration overlay (DCO), which can hide sectors.
-    has_overlay: bool,
-    /// The drive supports a host protected area or its successor, the accessible max address.
-    has_max_address: bool,
-    /// The drive lets the host address so many sectors.
-    sectors: u64,
+    limits: Limits,
     /// These are the lines of the section `Security`, with single spaces between their words.
     security: Vec<String>,
 }
 
+/// The ways in which a drive can hide sectors.
+#[derive(Clone, Copy)]
+struct Limits {
+    /// The drive supports a device configuration overlay (DCO).
+    has_overlay: bool,
+    /// The drive supports a host protected area or its successor, the accessible max address.
+    has_max_address: bool,
+}
+
 impl Features {
     fn read(job: &Job) -> Result<Self> {
-        let text = job.run("hdparm", &["-I", &job.device])?;
+        Self::parse(&identify(job)?)
+    }
+
+    fn parse(text: &str) -> Result<Self> {
         // hdparm also succeeds if the drive has sent nothing, or only zeros. Its last line is about the checksum.
         let has_end = text.contains("Checksum: ") || text.contains("Integrity word not set");
         ensure!(text.contains("Commands/features:") && has_end, "hdparm -I shows no whole list of features");
         let section = text.lines().skip_while(|line| !line.starts_with("Security:")).skip(1);
         let security = section.take_while(|line| line.starts_with(char::is_whitespace));
-        // There is a count for 28-bit addresses, and one for 48-bit ones.
-        let counts =
-            text.lines().filter_map(|line| line.split_once("user addressable sectors:")?.1.trim().parse().ok());
         Ok(Self {
-            sectors: counts.max().unwrap_or(0),
             sanitize: ["CRYPTO_SCRAMBLE_EXT", "BLOCK_ERASE_EXT", "OVERWRITE_EXT"].map(|name| text.contains(name)),
-            has_overlay: text.contains("Device Configuration Overlay"),
-            // hdparm has no name for the successor, and prints its word and bit.
-            has_max_address: text.contains("Host Protected Area") || text.contains("119[8]"),
+            limits: Limits {
+                has_overlay: text.contains("Device Configuration Overlay"),
+                // hdparm has no name for the successor, and prints its word and bit.
+                has_max_address: text.contains("Host Protected Area") || text.contains("119[8]"),
+            },
             security: security.map(|line| line.split_whitespace().collect::<Vec<_>>().join(" ")).collect(),
         })
     }
@@ -84,12 +89,28 @@ impl Features {
     }
 }
 
+fn identify(job: &Job) -> Result<String> {
+    job.run("hdparm", &["-I", &job.device])
+}
+
+/// Parses the sector count from the output of `hdparm -I`, which has one for 28-bit addresses and one for 48-bit ones.
+fn addressable_sectors(text: &str) -> u64 {
+    let counts = text.lines().filter_map(|line| line.split_once("user addressable sectors:")?.1.trim().parse().ok());
+    counts.max().unwrap_or(0)
+}
+
 /// Waits for an earlier sanitize, unlocks the drive, and exposes its hidden sectors. Returns its methods, the strongest
 /// first, and whether it still hides sectors.
 pub(super) fn prepare(job: &Job) -> Result<(Vec<Method>, Answer)> {
-    let features = match Features::read(job) {
+    let identification = identify(job);
+    let sectors = identification.as_deref().map_or(0, addressable_sectors);
+    let features = match identification.and_then(|text| Features::parse(&text)) {
         Ok(features) => features,
-        Err(error) => return Ok((vec![Method::Overwrite], answer_of(Err(error))?)),
+        Err(error) => {
+            let unidentified = answer_of(Err(error))?;
+            let hidden = reveal_sectors(job, Limits { has_overlay: true, has_max_address: true }, sectors)?;
+            return Ok((vec![Method::Overwrite], unidentified.or_worse(hidden)));
+        }
     };
     if features.sanitize.contains(&true) {
         // A sanitize goes on after a power cut. Its result does not matter, as another erase follows.
@@ -99,7 +120,7 @@ pub(super) fn prepare(job: &Job) -> Result<(Vec<Method>, Answer)> {
         unlock(job, &features)?;
         job.rescan()?;
     }
-    Ok((features.methods(), reveal_sectors(job, &features)?))
+    Ok((features.methods(), reveal_sectors(job, features.limits, sectors)?))
 }
 
 /// Removes the drive's password by trying the known ones. A drive allows five wrong passwords between power cycles.
@@ -129,21 +150,31 @@ fn erase_as_master(job: &Job, features: &Features) -> Result<()> {
     Ok(())
 }
 
-/// Removes a host protected area and an overlay. Returns whether the drive still hides sectors from the kernel.
-fn reveal_sectors(job: &Job, features: &Features) -> Result<Answer> {
-    let hidden = match answer_of(remove_limits(job, features))? {
-        Answer::Unknown(reason) if !features.has_max_address && !features.has_overlay => {
-            // The drive lists no feature that could hide a sector.
-            job.note_unknown(QUESTION, &reason);
-            Answer::No
+/// Removes a host protected area and an overlay, from a drive that has identified itself with so many sectors. Returns whether
+/// it still hides some from the kernel. Each probe runs even if another has failed, since a site may accept missing answers.
+fn reveal_sectors(job: &Job, limits: Limits, identified: u64) -> Result<Answer> {
+    let kernels_bytes: u64 = job.volumes().iter().map(|volume| volume.bytes).sum();
+    let mut native = identified.max(kernels_bytes / bytes_of(job, 1));
+    let mut hidden = match read_max_sectors(job) {
+        Ok((visible, reported)) => {
+            native = reported;
+            remove_protected_area(job, visible, native)?
         }
-        answer => answer,
+        Err(error) => answer_of(Err(error))?,
     };
-    Ok(hidden.or_worse(beyond_kernel(job, bytes_of(job, features.sectors))?))
+    if let Answer::Unknown(reason) = &hidden
+        && !limits.has_max_address
+    {
+        job.note_unknown(QUESTION, reason);
+        hidden = Answer::No;
+    }
+    if limits.has_overlay {
+        hidden = hidden.or_worse(answer_of(remove_overlay(job, native))?);
+    }
+    Ok(hidden.or_worse(beyond_kernel(job, bytes_of(job, native.max(identified)))?))
 }
 
-fn remove_limits(job: &Job, features: &Features) -> Result<Answer> {
-    let (visible, native) = read_max_sectors(job)?;
+fn remove_protected_area(job: &Job, visible: u64, native: u64) -> Result<Answer> {
     if visible < native {
         job.say(format_args!("removing a host protected area of {} sectors", native - visible));
         job.tolerate("remove it", job.run("hdparm", &["-N", &format!("p{native}"), &job.device]))?;
@@ -151,11 +182,12 @@ fn remove_limits(job: &Job, features: &Features) -> Result<Answer> {
             return Ok(Answer::Yes("has a host protected area".to_owned()));
         }
     }
-    let mut real = native;
-    if features.has_overlay {
-        real = real_sectors(&job.run("hdparm", &["--dco-identify", &job.device])?, native)
-            .context("hdparm --dco-identify shows no plausible count")?;
-    }
+    Ok(Answer::No)
+}
+
+fn remove_overlay(job: &Job, native: u64) -> Result<Answer> {
+    let real = real_sectors(&job.run("hdparm", &["--dco-identify", &job.device])?, native)
+        .context("hdparm --dco-identify shows no plausible count")?;
     if native < real {
         job.say(format_args!("removing an overlay that hides {} sectors", real - native));
         job.tolerate("remove it", job.run("hdparm", &[CONFIRMED, "--dco-restore", &job.device]))?;

@@ -55,7 +55,12 @@ pub(super) fn prepare(job: &Job) -> Result<(Vec<Method>, Answer)> {
 
 /// Asks the drive for its size, and returns whether the kernel shows less.
 fn compare_with_kernel(job: &Job) -> Result<Answer> {
-    let bytes = drive_bytes(&job.run("sg_readcap", &[&job.device])?).context("sg_readcap shows no size")?;
+    let ask = |arguments: &[&str]| drive_bytes(&job.run("sg_readcap", arguments)?).context("sg_readcap shows no size");
+    // A drive may answer only one of the command's two forms.
+    let bytes = match job.tolerate("read its size", ask(&[&job.device]))? {
+        Some(bytes) => bytes,
+        None => ask(&["--long", &job.device])?,
+    };
     beyond_kernel(job, bytes)
 }
 

@@ -136,6 +136,31 @@ fn a_size_that_the_drive_reports_counts_even_if_its_other_answers_are_missing_or
 }
 
 #[test]
+fn any_one_probe_that_shows_more_than_the_kernel_fails_a_model_that_need_not_answer() {
+    for (probe, answer) in [
+        ("hdparm -I /dev/sda", "\tLBA    user addressable sectors:        2049\n"),
+        ("hdparm -N /dev/sda", " max sectors   = 1024/2049, HPA is enabled"),
+        ("hdparm --dco-identify /dev/sda", "\tReal max sectors: 2049\n"),
+    ] {
+        let host = host();
+        host.write("sys/block/sda/size", "1024");
+        let drive = move |line: &str| if line == probe { prints(answer) } else { fails(9, "Input/output error") };
+        let result = wiped_by(&host, with_known_limit(&host, true, 0), drive);
+        assert!(result.error.starts_with("has ") && host.has_old_data("sda"), "{probe}: {result:?}");
+    }
+}
+
+#[test]
+fn a_drive_without_protected_areas_passes_by_what_it_says_of_its_overlay() {
+    let result = wiped(&host(), |line| match line {
+        "hdparm -I /dev/sda" => identify("Device Configuration Overlay feature set", false, true, false),
+        "hdparm --dco-identify /dev/sda" => prints("\tReal max sectors: 2049\n"),
+        _ => fails(9, "Invalid command operation code"),
+    });
+    assert_eq!(outcome(&result), ("overwrite", ""));
+}
+
+#[test]
 fn a_removed_area_that_the_kernel_does_not_show_yet_is_named_so_at_the_first_try() {
     let host = host();
     host.write("sys/block/sda/size", "1024");

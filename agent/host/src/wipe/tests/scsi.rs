@@ -72,14 +72,13 @@ fn a_sas_drive_is_overwritten_only_if_the_kernel_shows_the_size_that_the_drive_r
 
 #[test]
 fn a_model_that_need_not_answer_is_still_held_to_the_size_that_it_reports() {
-    let host = sas(&["sda"]);
-    host.write("sys/block/sda/size", "2040");
-    let result = wiped_by(&host, with_known_limit(&host, true, 0), |line| match line.split(' ').next().unwrap() {
-        "sg_readcap" => prints(WHOLE),
-        "sg_format" => fails(5, "Illegal request"),
-        _ => fails(9, "Invalid opcode"),
-    });
-    assert!(result.error.starts_with("has 4608 bytes that the kernel does not show"), "{result:?}");
+    for probe in ["sg_readcap /dev/sda", "sg_readcap --long /dev/sda"] {
+        let host = sas(&["sda"]);
+        host.write("sys/block/sda/size", "2040");
+        let drive = move |line: &str| if line == probe { prints(WHOLE) } else { fails(5, "Illegal request") };
+        let result = wiped_by(&host, with_known_limit(&host, true, 0), drive);
+        assert!(result.error.starts_with("has 4608 bytes that the kernel does not show"), "{result:?}");
+    }
 }
 
 #[test]
