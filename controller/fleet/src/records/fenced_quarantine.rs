@@ -37,13 +37,14 @@ impl HostRecord {
     /// does not get the quarantine's version need not report that version.
     #[must_use]
     pub fn dpu_yet_to_confirm_quarantine(&self, restored_at: Option<Timestamp>) -> Option<&Dpu> {
-        if !self.is_quarantined() {
+        if !self.shows_quarantine() {
             return None;
         }
         self.dpus.iter().find(|dpu| {
             let Some(seen) = self.observations.get(&dpu.id) else { return true };
             let gets_it = self.numbers_of(&dpu.id).held.is_none() || self.has_quarantine_for_fenced();
-            let lacks_it = gets_it && seen.observed_network_version != Some(self.host.desired_network_version);
+            let is_behind = seen.observed_network_version != Some(self.host.desired_network_version);
+            let lacks_it = self.is_quarantined() && gets_it && is_behind;
             lacks_it || Some(seen.observed_at) <= restored_at
         })
     }

@@ -332,7 +332,16 @@ async fn what_dpus_used_in_the_middle_of_an_earlier_recovery_blocks_no_adoption(
     let later = [rent(&site, 2, &vpc).await, rent(&site, 1, &vpc).await];
     assert_eq!(config_of(&site, 2, 0).await.tenant_interfaces[0].ip, former_address);
 
-    let site = backup.restore_and_hear(site, 2).await;
+    let (site, mut reports) = backup.restore(site, 2).await;
+    let of_second_host = reports.split_off(DPUS);
+    for report in reports {
+        site.report(report).await.unwrap();
+    }
+    let refusal = refusal(&site).await;
+    assert!(refusal.contains("host-2-dpu0 (as of the backup"), "{refusal}");
+    for report in of_second_host {
+        site.report(report).await.unwrap();
+    }
     adopt_all(&site, 2).await;
     for (n, id) in [2, 1].into_iter().zip(later) {
         assert_eq!(config_of(&site, n, 0).await.instance_id, Some(id));

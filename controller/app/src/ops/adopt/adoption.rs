@@ -56,12 +56,21 @@ impl Adoption<'_> {
         Ok(self.tx.note_instance(&instance, &notice, crate::network::OPERATOR, self.now).await?)
     }
 
-    /// Returns the name of a DPU of another host that uses this.
+    /// Names a DPU that is in the way, and says so if only the backup has its word for that.
+    pub(super) async fn describe_holder(&mut self, dpu: &MachineId) -> Result<String, StoreError> {
+        let name = crate::network::dpu_name(self.tx, dpu).await?;
+        if self.ops.is_last_report_restored(self.cache, dpu) {
+            return Ok(format!("{name} (as of the backup: let it report, and adopt again)"));
+        }
+        Ok(name)
+    }
+
+    /// Describes a DPU of another host that uses this.
     pub(super) async fn other_holder(&mut self, holding: fleet::Holding) -> Result<Option<String>, StoreError> {
         let own = self.tx.dpus_of(&self.reported.host).await?;
         let is_other = |holder: &&MachineId| own.iter().all(|dpu| dpu.id != **holder);
         match self.tx.with_holdings(|table| table.holders(holding).find(is_other).cloned()) {
-            Some(other) => crate::network::dpu_name(self.tx, &other).await.map(Some),
+            Some(other) => self.describe_holder(&other).await.map(Some),
             None => Ok(None),
         }
     }

@@ -15,8 +15,7 @@ use super::{
 use crate::{
     interlocks::has_reported_since,
     network::{
-        check_free_of_records, conflicts_with_vpc, dpu_name, number_prefixes, peer_vpcs, renew_with_peers,
-        rivals_of_vpc, set_dns,
+        check_free_of_records, conflicts_with_vpc, number_prefixes, peer_vpcs, renew_with_peers, rivals_of_vpc, set_dns,
     },
     ops::{
         error::OpError,
@@ -42,7 +41,7 @@ impl<'a> Adoption<'a> {
             if let Some(rival) = rivals_of_vpc(self.tx, &vpc).await?.first() {
                 return Err(refusal(format!(
                     "DPU {} uses a VNI or a prefix of VPC `{}` or of its peers for another tenant",
-                    dpu_name(self.tx, rival).await?,
+                    self.describe_holder(rival).await?,
                     vpc.name
                 )));
             }

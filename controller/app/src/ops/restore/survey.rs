@@ -184,7 +184,9 @@ impl Operations {
                 survey.confirmed_dpus += 1;
             } else if let Some(why) = why_unconfirmed(record, dpu, fresh_after) {
                 survey.add_unconfirmed(&dpu.id, &dpu.name, &host.name, why);
-                if let Some(held) = held {
+                if let Some(held) = held
+                    && why != Unconfirmed::Silent
+                {
                     self.survey_acceptance(survey, site, record, dpu, &held);
                 }
             } else {
@@ -193,11 +195,22 @@ impl Operations {
         }
     }
 
+    /// Returns true if the site has a DPU's last report from a backup.
+    pub(in crate::ops) fn is_last_report_restored(&self, site: &SiteCache, dpu: &MachineId) -> bool {
+        let Some(record) = site.current(dpu) else { return false };
+        record.observations.get(dpu).is_some_and(|seen| Some(seen.observed_at) <= self.reports_are_fresh_after())
+    }
+
     /// Returns what `sitectl dpu accept` would open and cut, which is nothing unless the DPU is fenced.
     #[must_use]
     pub fn accept_effects(&self, site: &SiteCache, record: &HostRecord, dpu: &Dpu) -> Vec<String> {
         let mut survey = Survey::default();
         if let Some(held) = record.numbers_of(&dpu.id).held {
+            if self.is_last_report_restored(site, &dpu.id) {
+                survey
+                    .openings
+                    .push(format!("{} has not reported since the restore, so it may have another tenant", dpu.name));
+            }
             self.survey_acceptance(&mut survey, site, record, dpu, &held);
             self.survey_keys(&mut survey, site, record, dpu);
         }
@@ -363,6 +376,8 @@ fn why_unconfirmed(record: &HostRecord, dpu: &Dpu, fresh_after: Timestamp) -> Op
     let served = seen.and(Served::by(record, &dpu.id).instance);
     let other_instance = served.is_some_and(|id| instance.is_none_or(|own| own.id != id));
     match (record.numbers_of(&dpu.id).held, seen) {
+        // The backup is from the middle of a recovery, and has that fence already.
+        (Some(held), None) if held.since <= fresh_after => Some(Unconfirmed::Silent),
         (Some(_), _) if other_instance => Some(Unconfirmed::OtherInstance),
         (Some(_), _) if has_instance_ended(record) => Some(Unconfirmed::InstanceEnded),
         (Some(_), _) => Some(Unconfirmed::NewerVersion),

@@ -245,3 +245,27 @@ async fn a_backup_from_the_middle_of_a_recovery_repeats_no_quarantine_that_has_e
         assert_eq!(config.managed_host_config.unwrap().quarantine_state, None);
     }
 }
+
+#[tokio::test]
+async fn what_a_backup_remembers_of_a_fenced_dpu_is_not_told_as_its_present_state() {
+    let site = free_site(1).await;
+    let vpc = site.create_vpc().await;
+    let first_backup = Backup::of(&site).await;
+    rent(&site, 1, &vpc).await;
+    let (site, reports) = first_backup.restore(site, 1).await;
+    for mut report in reports {
+        let filters = forge::DpuFilters { is_quarantined: true, ..Default::default() };
+        report.holdings.as_mut().unwrap().filters = Some(filters);
+        site.report(report).await.unwrap();
+    }
+    let heard = summary(&site).await;
+    assert_eq!((heard.quarantined, heard.quarantine_waits_for.as_str()), (true, ""));
+    resume(&site, true).await;
+
+    let (site, _) = Backup::of(&site).await.restore(site, 0).await;
+    assert!(summary(&site).await.quarantine_waits_for.contains("host-1-dpu0 to confirm"));
+    let request = Request::new(site::ResumeSiteRequest { force: false, dry_run: true });
+    let unconfirmed = site.operators.resume_site(request).await.unwrap().into_inner().unconfirmed;
+    let reasons = Vec::from_iter(unconfirmed.iter().map(|dpu| dpu.why.as_str()));
+    assert_eq!(reasons, ["has not reported since the restore"; DPUS]);
+}
