@@ -1,6 +1,6 @@
 //! Erases SATA drives with hdparm.
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result, bail, ensure};
 
 use super::{
     answer::Answer,
@@ -153,10 +153,13 @@ fn erase_as_master(job: &Job, features: &Features) -> Result<()> {
 /// Removes a host protected area and an overlay, from a drive that has identified itself with so many sectors. Returns whether
 /// it still hides some from the kernel. Each probe runs even if another has failed, since a site may accept missing answers.
 fn reveal_sectors(job: &Job, limits: Limits, identified: u64) -> Result<Answer> {
+    let printed = job.run("hdparm", &["-N", &job.device]);
+    let visible = printed.as_deref().ok().and_then(sector_counts).map_or(0, |(visible, _)| visible);
+    let addressable = identified.max(visible);
     let kernels_bytes: u64 = job.volumes().iter().map(|volume| volume.bytes).sum();
-    let mut native = identified.max(kernels_bytes / bytes_of(job, 1));
-    let mut hidden = match read_max_sectors(job) {
-        Ok((visible, reported)) => {
+    let mut native = addressable.max(kernels_bytes / bytes_of(job, 1));
+    let mut hidden = match printed.and_then(|text| native_sectors(&text)) {
+        Ok(reported) => {
             native = reported;
             remove_protected_area(job, visible, native)?
         }
@@ -165,13 +168,16 @@ fn reveal_sectors(job: &Job, limits: Limits, identified: u64) -> Result<Answer> 
     if let Answer::Unknown(reason) = &hidden
         && !limits.has_max_address
     {
-        job.note_unknown(QUESTION, reason);
+        // The overlay, if there is one, tells the drive's whole size instead.
+        if !limits.has_overlay {
+            job.note_unknown(QUESTION, reason);
+        }
         hidden = Answer::No;
     }
     if limits.has_overlay {
         hidden = hidden.or_worse(answer_of(remove_overlay(job, native))?);
     }
-    Ok(hidden.or_worse(beyond_kernel(job, bytes_of(job, native.max(identified)))?))
+    Ok(hidden.or_worse(beyond_kernel(job, bytes_of(job, native.max(addressable)))?))
 }
 
 fn remove_protected_area(job: &Job, visible: u64, native: u64) -> Result<Answer> {
@@ -198,20 +204,14 @@ fn remove_overlay(job: &Job, native: u64) -> Result<Answer> {
     beyond_kernel(job, bytes_of(job, real))
 }
 
-/// Asks the drive for its visible and its native sector count.
-fn read_max_sectors(job: &Job) -> Result<(u64, u64)> {
-    max_sectors(&job.run("hdparm", &["-N", &job.device])?)
-        .context("hdparm -N shows no plausible count, as behind a controller that returns no ATA registers")
-}
-
 /// Returns true if the kernel or the drive itself shows so many sectors, after a command that has removed a limit.
 fn has_grown_to(job: &Job, sectors: u64) -> Result<bool> {
     job.rescan()?;
     if matches!(&job.volumes()[..], [volume] if volume.bytes >= bytes_of(job, sectors)) {
         return Ok(true);
     }
-    let counts = job.tolerate("read its size again", read_max_sectors(job))?;
-    Ok(counts.is_some_and(|(visible, _)| visible >= sectors))
+    let identification = job.tolerate("read its size again", identify(job))?;
+    Ok(identification.is_some_and(|text| addressable_sectors(&text) >= sectors))
 }
 
 /// Returns the size of so many of the drive's sectors.
@@ -220,13 +220,19 @@ fn bytes_of(job: &Job, sectors: u64) -> u64 {
     sectors.saturating_mul(sector_bytes.max(512))
 }
 
-/// Parses the visible and the native sector count from the output of `hdparm -N`. Returns `None` if they cannot be true:
-/// behind a controller that returns no registers, hdparm succeeds, and prints a native count of 1.
-fn max_sectors(text: &str) -> Option<(u64, u64)> {
+/// Parses the visible and the native sector count from the output of `hdparm -N`.
+fn sector_counts(text: &str) -> Option<(u64, u64)> {
     let (visible, native) = text.split_once("= ")?.1.split_once(',')?.0.split_once('/')?;
-    let visible: u64 = visible.parse().ok()?;
-    let native: u64 = native.parse().ok()?;
-    if (1..=native).contains(&visible) { Some((visible, native)) } else { None }
+    Some((visible.parse().ok()?, native.parse().ok()?))
+}
+
+/// Returns the native count of those. It fails if that cannot be true: behind a controller that returns no registers, hdparm
+/// succeeds, and prints a native count of 1.
+fn native_sectors(text: &str) -> Result<u64> {
+    match sector_counts(text) {
+        Some((visible, native)) if (1..=native).contains(&visible) => Ok(native),
+        _ => bail!("hdparm -N shows no plausible count, as behind a controller that returns no ATA registers"),
+    }
 }
 
 /// Parses the sector count from the output of `hdparm --dco-identify`. Returns `None` if the count is missing or

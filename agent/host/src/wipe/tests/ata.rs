@@ -20,6 +20,11 @@ fn identify(commands: &str, enabled: bool, frozen: bool, enhanced: bool) -> Outp
     ))
 }
 
+/// Returns the identification of a drive that lets the host address only so many sectors.
+fn with_sectors(identification: &Output, sectors: u64) -> Output {
+    prints(String::from_utf8_lossy(&identification.stdout).replace("2049", &sectors.to_string()))
+}
+
 fn host() -> Host {
     let host = Host::new();
     host.sata("sda", "S1");
@@ -140,6 +145,7 @@ fn any_one_probe_that_shows_more_than_the_kernel_fails_a_model_that_need_not_ans
     for (probe, answer) in [
         ("hdparm -I /dev/sda", "\tLBA    user addressable sectors:        2049\n"),
         ("hdparm -N /dev/sda", " max sectors   = 1024/2049, HPA is enabled"),
+        ("hdparm -N /dev/sda", " max sectors   = 2049/1, HPA setting seems invalid (buggy kernel device driver?)"),
         ("hdparm --dco-identify /dev/sda", "\tReal max sectors: 2049\n"),
     ] {
         let host = host();
@@ -157,24 +163,27 @@ fn a_drive_without_protected_areas_passes_by_what_it_says_of_its_overlay() {
         "hdparm --dco-identify /dev/sda" => prints("\tReal max sectors: 2049\n"),
         _ => fails(9, "Invalid command operation code"),
     });
-    assert_eq!(outcome(&result), ("overwrite", ""));
+    assert_eq!((outcome(&result), result.unknown.len()), (("overwrite", ""), 0));
 }
 
 #[test]
-fn a_removed_area_that_the_kernel_does_not_show_yet_is_named_so_at_the_first_try() {
-    let host = host();
-    host.write("sys/block/sda/size", "1024");
-    let mut visible = 1024;
-    let result = wiped(&host, move |line| match line {
-        "hdparm -I /dev/sda" => identify("Host Protected Area feature set", false, true, false),
-        "hdparm -N /dev/sda" => prints(format!(" max sectors   = {visible}/2049, HPA is enabled")),
-        "hdparm -N p2049 /dev/sda" => {
-            visible = 2049;
-            prints("")
-        }
-        _ => fails(9, "Invalid command operation code"),
-    });
-    assert!(result.error.contains("that the kernel does not show"), "{result:?}");
+fn a_removed_limit_that_the_kernel_does_not_show_yet_is_named_so_at_the_first_try() {
+    for (feature, removal) in [("Host Protected Area", "-N p2049"), ("Device Configuration Overlay", "--dco-restore")] {
+        let host = host();
+        host.write("sys/block/sda/size", "1024");
+        let mut sectors = 1024;
+        let result = wiped(&host, move |line| match line {
+            "hdparm -I /dev/sda" => with_sectors(&identify(feature, false, true, false), sectors),
+            "hdparm -N /dev/sda" if removal.starts_with("-N") => prints(" max sectors   = 1024/2049, HPA is enabled"),
+            "hdparm --dco-identify /dev/sda" => prints("\tReal max sectors: 2049\n"),
+            _ if line.contains(removal) => {
+                sectors = 2049;
+                prints("")
+            }
+            _ => fails(9, "Invalid command operation code"),
+        });
+        assert!(result.error.contains("that the kernel does not show"), "{result:?}");
+    }
 }
 
 #[test]
