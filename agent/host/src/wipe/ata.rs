@@ -156,8 +156,7 @@ fn reveal_sectors(job: &Job, limits: Limits, identified: u64) -> Result<Answer> 
     let printed = job.run("hdparm", &["-N", &job.device]);
     let visible = printed.as_deref().ok().and_then(sector_counts).map_or(0, |(visible, _)| visible);
     let addressable = identified.max(visible);
-    let kernels_bytes: u64 = job.volumes().iter().map(|volume| volume.bytes).sum();
-    let mut native = addressable.max(kernels_bytes / bytes_of(job, 1));
+    let mut native = addressable.max(job.volume_bytes() / bytes_of(job, 1));
     let mut hidden = match printed.and_then(|text| native_sectors(&text)) {
         Ok(reported) => {
             native = reported;

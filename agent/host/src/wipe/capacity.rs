@@ -23,7 +23,7 @@ pub(super) fn nearly(bytes: u64) -> u64 {
 /// Compares the size that the drive itself reports with the kernel's. The kernel can keep a drive's former size until the host
 /// restarts, so a drive that an earlier try has made whole may still be out of reach.
 pub(super) fn beyond_kernel(job: &Job, drive_bytes: u64) -> Result<Answer> {
-    let missing_bytes = || drive_bytes.saturating_sub(job.volumes().iter().map(|volume| volume.bytes).sum());
+    let missing_bytes = || drive_bytes.saturating_sub(job.volume_bytes());
     if missing_bytes() > 0 {
         job.rescan()?;
     }

@@ -140,6 +140,11 @@ impl Job {
         self.disk.volumes(&self.machine)
     }
 
+    /// Returns the size of all volumes that the kernel shows of the disk.
+    pub(super) fn volume_bytes(&self) -> u64 {
+        self.volumes().iter().map(|volume| volume.bytes).sum()
+    }
+
     /// Runs a program, whatever its exit status, for at most `secs`.
     pub(super) fn output_within(&self, secs: u64, program: &str, arguments: &[&str]) -> Result<Output> {
         self.allow(secs)?;

@@ -151,6 +151,22 @@ fn capacity_that_cannot_be_had_back_needs_a_sanitize() {
 }
 
 #[test]
+fn a_namespace_that_the_kernel_shows_too_small_needs_a_sanitize() {
+    let too_small = "has 4096 bytes that the kernel does not show, and no method erases hidden capacity";
+    for (sanicap, error) in [(0, too_small), (1, "")] {
+        let host = Host::new();
+        let mut programs = Drive { sanicap, ..Drive::default() }.plug(&host);
+        let kernel = host.clone();
+        let result = wiped(&host, move |line| {
+            let output = programs(line);
+            kernel.write("sys/block/nvme0n1/size", ((DISK_BYTES - 4096) / 512).to_string());
+            output
+        });
+        assert_eq!(result.error, error);
+    }
+}
+
+#[test]
 fn a_drive_that_allows_only_a_small_namespace_is_sanitized_or_known_for_that() {
     let small = Drive { tnvmcap: 4 * DISK_BYTES, allocatable: DISK_BYTES, ..Drive::default() };
     let (_, result) = wipe(small.clone());
