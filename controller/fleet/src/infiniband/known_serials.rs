@@ -43,7 +43,8 @@ pub(super) struct AdapterSerials {
     /// fabric had shown that the former ones are gone.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub(super) named: BTreeSet<String>,
-    /// These adapters have not worked since a change was accepted, so that change may have been their replacement.
+    /// These adapters were down or in doubt when a new serial number was accepted, and have not worked since. That number may
+    /// belong to the replacement of one of them. So when an operator names such a replacement, no further change is expected.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub(super) maybe_shown: BTreeSet<String>,
     /// The host may have one of these, although its BMC has not shown it. Another host has lost them, and an operator has said

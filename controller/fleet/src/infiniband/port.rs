@@ -190,7 +190,12 @@ impl Port {
 
     /// Returns true if the port has had a link, and the fabric's last reading has none.
     pub(super) fn has_lost_link(&self) -> bool {
-        self.was_linked() && matches!(self.link, Link::Down | Link::Absent)
+        self.was_linked() && self.is_down()
+    }
+
+    /// Returns true if the fabric's last reading has no link on the port.
+    pub(super) fn is_down(&self) -> bool {
+        matches!(self.link, Link::Down | Link::Absent)
     }
 
     /// Returns the port's LID if the port is active, unless it is in doubt.

@@ -106,8 +106,10 @@ impl HostPorts {
     /// get the key as soon as its link comes up in another host.
     pub fn confirm_adapters(&mut self) -> Vec<String> {
         let unsettled = self.unsettled_adapters();
-        let is_covered = |port: &Port| !(port.place.is_doubted_by_bmc() && port.has_lost_link());
-        let mut said = Vec::from_iter(self.ports.iter_mut().filter(|port| is_covered(port)).filter_map(confirm));
+        let left_out = self.ports.iter().filter(|port| port.place.is_doubted_by_bmc() && self.may_be_absent(port));
+        let left_out = BTreeSet::from_iter(left_out.map(|port| port.guid));
+        let covered = self.ports.iter_mut().filter(|port| !left_out.contains(&port.guid));
+        let mut said = Vec::from_iter(covered.filter_map(confirm));
         if !said.is_empty() {
             self.serials.confirm(unsettled);
         }
@@ -126,6 +128,12 @@ impl HostPorts {
             }
         }
         said
+    }
+
+    /// Returns true if a port is down, unless it has never had a link and another port of its adapter is active.
+    fn may_be_absent(&self, port: &Port) -> bool {
+        let active = self.adapters_where(|port| matches!(port.link, Link::Active(_)));
+        port.has_lost_link() || (port.is_down() && !active.contains(port.adapter()))
     }
 
     /// Takes the word that the port with this GUID is in a slot of this host, whose name is `name`. The host that has had

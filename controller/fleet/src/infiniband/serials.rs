@@ -9,7 +9,7 @@ use types::infiniband::Guid;
 
 use super::{
     place::{Doubt, Place},
-    port::{Link, Port},
+    port::Port,
     ports::HostPorts,
 };
 
@@ -66,7 +66,7 @@ impl HostPorts {
         let is_seen_gone = !old.is_own()
             || old.place.has_stranger()
             || matches!(old.place.doubt, Some(Doubt::Cable { .. }))
-            || matches!(old.link, Link::Down | Link::Absent);
+            || old.is_down();
         self.serials.is_repaired = self.has_any_serial();
         // The BMC may never have shown that an adapter which is back was away.
         let is_replacement = is_seen_gone && old.guid != guid && self.has_serials();

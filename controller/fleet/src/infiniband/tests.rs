@@ -5,7 +5,7 @@ mod moves;
 use proto::fabric::{CableReading, FabricStatus, PortReading};
 use types::{Timestamp, infiniband::Guid};
 
-use super::{Cabling, HostPorts, MovedAdapters, Port};
+use super::{Cabling, HostPorts, Link, MovedAdapters, Port, place::Doubt};
 
 const NAMES: [&str; 2] = ["host-1", "host-2"];
 const SLOT: &str = "0000:3b:00.0/1";
@@ -409,6 +409,21 @@ fn naming_one_port_ends_no_doubt_of_another() {
         show(&mut hosts, ["MT1", "MT9"]);
         let is_in_doubt = |guid| hosts[0].ports.iter().any(|port| port.guid == guid && port.place.is_in_doubt());
         assert_eq!([named, second].map(is_in_doubt), [false, true]);
+    }
+}
+
+#[test]
+fn an_answer_for_the_whole_host_covers_a_port_that_never_had_a_link_only_if_its_adapter_is_active() {
+    for (slot, stays_in_doubt) in [("0000:3b:00.1/1", false), ("0000:4c:00.0/1", true)] {
+        let uncabled = Port { slot: slot.into(), is_down_for_host: true, ..port(Guid::new(2).unwrap()) };
+        let mut host = HostPorts::default();
+        host.take_inventory(vec![port(Guid::new(1).unwrap()), uncabled]);
+        for (port, link) in host.ports.iter_mut().zip([Link::Active(7), Link::Absent]) {
+            port.link = link;
+            port.place.doubt = Some(Doubt::Moved { serial: "MT2".into(), seen_in: "host-2".into() });
+        }
+        host.confirm_adapters();
+        assert_eq!([0, 1].map(|at| host.ports[at].place.is_in_doubt()), [false, stays_in_doubt], "{slot}");
     }
 }
 

@@ -57,7 +57,7 @@ fn other_meaning(host: &Host, ports: &HostPorts, strangers: &[(String, Guid)], w
     if *word == Word::PartsMissing || has_new_cable {
         return Some(format!("the new GUID {guid} is on a cable of {} too", host.name));
     }
-    taken_port(ports).map(|(port, owner)| format!("{} is a port of {owner}", port.name()))
+    taken_port(ports).map(|(port, owner)| format!("{} was placed in {owner}", port.name()))
 }
 
 /// Says why a slot seems to have another adapter, although no GUID on the host's cables is believed.
@@ -73,7 +73,7 @@ fn unknown_adapter(ports: &HostPorts, word: &Word) -> Option<String> {
         return None;
     }
     let (port, owner) = taken_port(ports)?;
-    Some(format!("{} is a port of {owner}, and no other GUID is on its cable", port.name()))
+    Some(format!("{} was placed in {owner}, and no other GUID is on its cable", port.name()))
 }
 
 /// Says what suggests that the new GUID on a port's cable is in another machine.
