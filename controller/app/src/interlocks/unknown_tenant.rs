@@ -65,7 +65,7 @@ pub(crate) fn unknown_tenant_risk(record: &HostRecord, undeclared_since: Option<
 /// True if the host's primary DPU has reported after this time. Other DPUs prove nothing: an instance need not use them.
 pub(crate) fn has_reported_since(record: &HostRecord, at: Timestamp) -> bool {
     let Some(primary_dpu) = record.dpus.first() else { return false };
-    record.observations.get(&primary_dpu.id).is_some_and(|report| report.observed_at > at)
+    record.report_after(&primary_dpu.id, Some(at)).is_some()
 }
 
 /// True if a restore has put the host in doubt, and its primary DPU has reported since.

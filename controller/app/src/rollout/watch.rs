@@ -82,7 +82,7 @@ pub(super) fn judge_dpu(
     rules: &RuleSet,
 ) -> DpuCondition {
     let name = &dpu.name;
-    let Some(report) = record.observations.get(&dpu.id).filter(|report| report.observed_at > reached.at) else {
+    let Some(report) = record.report_after(&dpu.id, Some(reached.at)) else {
         return DpuCondition::Doubtful(format!("{name} has not reported since it got the change"));
     };
     let mut software: Option<RunningSoftware> = report.details.software.as_deref().cloned();

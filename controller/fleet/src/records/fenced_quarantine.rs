@@ -41,11 +41,10 @@ impl HostRecord {
             return None;
         }
         self.dpus.iter().find(|dpu| {
-            let Some(seen) = self.observations.get(&dpu.id) else { return true };
+            let Some(seen) = self.report_after(&dpu.id, restored_at) else { return true };
             let gets_it = self.numbers_of(&dpu.id).held.is_none() || self.has_quarantine_for_fenced();
             let is_behind = seen.observed_network_version != Some(self.host.desired_network_version);
-            let lacks_it = self.is_quarantined() && gets_it && is_behind;
-            lacks_it || Some(seen.observed_at) <= restored_at
+            self.is_quarantined() && gets_it && is_behind
         })
     }
 

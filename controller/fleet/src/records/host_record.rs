@@ -94,6 +94,14 @@ impl HostRecord {
         self.dpus.iter().find(|dpu| dpu.id == *id)
     }
 
+    /// Returns a DPU's last report if it has come after `stale_until`, or if there is no such time. With the time of a
+    /// restore, that leaves out a report which only the backup has.
+    #[must_use]
+    pub fn report_after(&self, dpu: &MachineId, stale_until: Option<Timestamp>) -> Option<&Observation> {
+        let report = self.observations.get(dpu)?;
+        (Some(report.observed_at) > stale_until).then_some(report)
+    }
+
     /// One of its DPUs that runs a version which the site never assigned.
     pub fn fenced_dpu(&self) -> Option<&Dpu> {
         self.dpus.iter().find(|dpu| self.numbers_of(&dpu.id).held.is_some())

@@ -93,7 +93,7 @@ impl<'a> Viewer<'a> {
         if is_behind && report.network_error.is_some() {
             return failed("the instance's network could not apply its configuration: ask an operator");
         }
-        let is_from_backup = Some(report.observed_at) <= self.ops.store.reports_are_fresh_after();
+        let is_from_backup = record.report_after(&dpu.id, self.ops.store.reports_are_fresh_after()).is_none();
         let is_fenced = record.numbers_of(&dpu.id).held.is_some();
         if is_behind || is_from_backup || is_fenced || record.host.use_admin_network {
             return pending(UNCONFIRMED);

@@ -91,7 +91,7 @@ impl Operations {
             && !record.is_quarantined()
             && self.store.paused_since().is_none()
             && held.observed_network_version.is_some_and(|runs| runs.micros() < record.host.added_at.micros());
-        let is_report_fresh = seen.map(|seen| seen.observed_at) > self.store.reports_are_fresh_after();
+        let is_report_fresh = record.report_after(&dpu.id, self.store.reports_are_fresh_after()).is_some();
         let is_unchanged = is_report_fresh && differs_only_by_rollouts(&self.store, &dpu.id);
         // A backup can have an instance from before its hand-over. What is on the disks is then that tenant's own.
         !is_taken_over && !is_unchanged && !lost_hand_over::serves_own_instance(record)

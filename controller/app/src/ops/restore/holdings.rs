@@ -84,6 +84,9 @@ impl ReportedUse<'_> {
 
     /// Returns true if a lost database has configured the DPU since its last report. A backup from the middle of a recovery has
     /// what the DPU used at that time, which may be another tenant's by now.
+    ///
+    /// The fence's own version cannot tell this. A poll renews the fence before any report names what the DPU uses now, and an
+    /// accepted DPU has no fence but keeps its holdings.
     fn shows_later_configuration(self, store: &Store, record: &HostRecord, dpu: &Dpu) -> bool {
         let former = record.observations.get(&dpu.id).and_then(|last| last.observed_network_version);
         if self.seen.observed_network_version == former {

@@ -178,7 +178,7 @@ impl Operations {
         survey.next_steps.extend(instance_steps(record, &rules));
         for dpu in &record.dpus {
             let held = record.numbers_of(&dpu.id).held;
-            let has_reported = record.observations.get(&dpu.id).is_some_and(|seen| seen.observed_at > fresh_after);
+            let has_reported = record.report_after(&dpu.id, Some(fresh_after)).is_some();
             if held.is_some() && has_reported && differs_only_by_rollouts(&self.store, &dpu.id) {
                 survey.rollout_dpus.push(dpu.clone());
                 survey.confirmed_dpus += 1;
@@ -198,7 +198,7 @@ impl Operations {
     /// Returns true if the site has a DPU's last report from a backup.
     pub(in crate::ops) fn is_last_report_restored(&self, site: &SiteCache, dpu: &MachineId) -> bool {
         let Some(record) = site.current(dpu) else { return false };
-        record.observations.get(dpu).is_some_and(|seen| Some(seen.observed_at) <= self.reports_are_fresh_after())
+        record.observations.contains_key(dpu) && record.report_after(dpu, self.reports_are_fresh_after()).is_none()
     }
 
     /// Returns what `sitectl dpu accept` would open and cut, which is nothing unless the DPU is fenced.
@@ -371,7 +371,7 @@ fn turned_off_step(record: &HostRecord) -> String {
 
 /// Why a DPU may use addresses, or serve a tenant, that the site does not know of.
 fn why_unconfirmed(record: &HostRecord, dpu: &Dpu, fresh_after: Timestamp) -> Option<Unconfirmed> {
-    let seen = record.observations.get(&dpu.id).filter(|seen| seen.observed_at > fresh_after);
+    let seen = record.report_after(&dpu.id, Some(fresh_after));
     let instance = record.instance.as_ref();
     let served = seen.and(Served::by(record, &dpu.id).instance);
     let other_instance = served.is_some_and(|id| instance.is_none_or(|own| own.id != id));
