@@ -43,6 +43,7 @@
 //! findings                typed findings that several layers read
 //! power                   who wants a host off, what was read of its power, and what follows
 //! input                   checks tenants' keys, checksums, certificates and user data
+//! first_few               keeps a list of names in a message short
 //! driver                  what a driver is; each lives with its topic
 //! change                  the transaction in which operations, the inventory and rule packs commit
 //! ```
@@ -65,6 +66,7 @@ pub mod explore;
 pub mod facts;
 mod findings;
 pub mod firmware;
+mod first_few;
 pub mod infiniband;
 mod input;
 mod interlocks;

@@ -6,6 +6,7 @@ use fleet::HostRecord;
 use proto::forge::RunningSoftware;
 
 use super::config::FleetConfig;
+use crate::first_few::first_few;
 
 /// A warning names at most this many DPUs.
 const MAX_NAMED: usize = 5;
@@ -45,18 +46,10 @@ fn not_taken(key: &str, records: &[Arc<HostRecord>], takes: fn(&RunningSoftware)
         for dpu in &record.dpus {
             let report = record.observations.get(&dpu.id);
             if report.is_some_and(|report| !report.details.software.as_deref().is_some_and(takes)) {
-                names.push(dpu.name.as_str());
+                names.push(dpu.name.clone());
             }
         }
     }
-    if names.is_empty() {
-        return None;
-    }
-    let more = if names.len() > MAX_NAMED { format!(" and {} more", names.len() - MAX_NAMED) } else { String::new() };
-    names.sort_unstable();
-    names.truncate(MAX_NAMED);
-    Some(format!(
-        "`network.{key}` does not reach DPUs with a setting of their own or an older agent: {}{more}",
-        names.join(", ")
-    ))
+    let names = first_few(names, MAX_NAMED)?;
+    Some(format!("`network.{key}` does not reach DPUs with a setting of their own or an older agent: {names}"))
 }

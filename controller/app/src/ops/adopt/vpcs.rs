@@ -13,6 +13,7 @@ use super::{
     reported::{ReportedInstance, ReportedPort},
 };
 use crate::{
+    first_few::first_few,
     interlocks::has_reported_since,
     network::{
         check_free_of_records, conflicts_with_vpc, number_prefixes, peer_vpcs, renew_with_peers, rivals_of_vpc, set_dns,
@@ -22,6 +23,9 @@ use crate::{
         tenant_name::{ScopedName, TenantName},
     },
 };
+
+/// A refusal names at most so many hosts of a VPC that is in the way.
+const MAX_NAMED_HOSTS: usize = 10;
 
 impl<'a> Adoption<'a> {
     /// Returns the VPC of each reported port, in their order.
@@ -106,9 +110,7 @@ impl<'a> Adoption<'a> {
                      adopt once it is gone";
         }
         let users = self.cache.hosts_using(Used::Vpc(vpc.id));
-        let hosts = BTreeSet::from_iter(users.iter().map(|record| record.host.name.as_str()));
-        if !hosts.is_empty() {
-            let hosts = Vec::from_iter(hosts).join(", ");
+        if let Some(hosts) = first_few(users.iter().map(|record| record.host.name.clone()), MAX_NAMED_HOSTS) {
             text += &format!(". It stays until you have quarantined {hosts}, and accepted the DPUs there");
         }
         text

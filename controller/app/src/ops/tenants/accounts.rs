@@ -1,6 +1,6 @@
 //! Creates, changes and lists tenants, and keeps them to their quotas and blocks.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeMap, HashMap};
 
 use fleet::{
     Instance, SiteCache, Tenant, Used,
@@ -12,16 +12,19 @@ use store::Tx;
 use types::Timestamp;
 
 use super::capacity::{count_for_quota, hosts_of, type_of};
-use crate::ops::{
-    caller::{Caller, Permission},
-    claims::OwnClaims,
-    context::Operations,
-    detailed_error::{DetailedError, field_error, invalid_field},
-    error::OpError,
-    fields::{check_name, check_version_of_change, required_text},
-    paging::Page,
-    reason::Reason,
-    tenant_name::{ScopedName, TenantName},
+use crate::{
+    first_few::first_few,
+    ops::{
+        caller::{Caller, Permission},
+        claims::OwnClaims,
+        context::Operations,
+        detailed_error::{DetailedError, field_error, invalid_field},
+        error::OpError,
+        fields::{check_name, check_version_of_change, required_text},
+        paging::Page,
+        reason::Reason,
+        tenant_name::{ScopedName, TenantName},
+    },
 };
 
 /// Limit for the blocks of a tenant, and for the types in its quota.
@@ -393,13 +396,7 @@ fn belongings(site: &SiteCache, name: &str) -> Vec<String> {
 
 /// Names the first few things of one kind, and counts the others. Returns `None` if there are none.
 fn some_of(things: impl Iterator<Item = String>) -> Option<String> {
-    const MAX_NAMED: usize = 3;
-    let things: BTreeSet<String> = things.collect();
-    let named = things.iter().take(MAX_NAMED).cloned().reduce(|all, one| format!("{all}, {one}"))?;
-    match things.len().saturating_sub(MAX_NAMED) {
-        0 => Some(named),
-        others => Some(format!("{named} and {others} more")),
-    }
+    first_few(things, 3)
 }
 
 fn describe(tenant: &Tenant) -> String {
