@@ -3,11 +3,11 @@
 use std::{net::IpAddr, sync::Arc};
 
 use fleet::{
-    SiteCache,
+    Holding, SiteCache,
     network::{Claim, Claims, Exposure, Holder, Remedy, Resource, bmc_claims, walls_for},
 };
 use ipnet::IpNet;
-use proto::site;
+use proto::{MachineId, site};
 use store::{StoreError, Tx};
 
 use crate::{
@@ -77,10 +77,8 @@ impl Operations {
         let mut rows = Vec::new();
         if let Some(Resource::Addresses(prefix)) = asked {
             table.extend(bmc_claims(&held.cache, &[prefix]));
-            if prefix.prefix_len() == prefix.max_prefix_len()
-                && let Some(assigned) = held.cache.address(prefix.addr())
-            {
-                rows.push(row(prefix.into(), assigned.owner));
+            if prefix.prefix_len() == prefix.max_prefix_len() {
+                rows.extend(self.address_rows(&held.cache, prefix.addr()));
             }
             rows.extend(public_rows(&held.cache, prefix));
         }
@@ -93,6 +91,15 @@ impl Operations {
         let key = |row: &site::Claim| (row.kind.clone(), row.resource.clone(), row.holder.clone());
         let (claims, next_page_token) = page.pick(rows, key)?;
         Ok(site::ListClaimsResponse { claims, next_page_token })
+    }
+
+    /// Lists who has been given a single address, and the DPUs that have it from a lost database.
+    fn address_rows(&self, cache: &SiteCache, address: IpAddr) -> Vec<site::Claim> {
+        let mut holders = Vec::from_iter(cache.address(address).map(|assigned| assigned.owner));
+        let dpus = self.store.with_holdings(|table| Vec::from_iter(table.holders(Holding::Address(address)).cloned()));
+        holders
+            .extend(dpus.iter().map(|dpu| format!("DPU {}, which has it from a lost database", dpu_name(cache, dpu))));
+        holders.into_iter().map(|holder| row(address.into(), holder)).collect()
     }
 
     /// Returns what has two holders now, and the site's machines that tenants can reach.
@@ -223,6 +230,12 @@ fn row(resource: Resource, holder: String) -> site::Claim {
     site::Claim { kind: resource.kind().to_owned(), resource: resource.to_string(), holder }
 }
 
+/// Returns the name of a DPU, or its id if the site does not have it.
+fn dpu_name(cache: &SiteCache, id: &MachineId) -> String {
+    let name = cache.host_of_dpu(id).and_then(|record| Some(record.dpu(id)?.name.clone()));
+    name.unwrap_or_else(|| id.to_string())
+}
+
 /// Returns `None` for an empty text.
 fn parse_resource(text: &str) -> Result<Option<Resource>, OpError> {
     if text.is_empty() {
@@ -256,9 +269,7 @@ fn public_rows(cache: &SiteCache, prefix: IpNet) -> Vec<site::Claim> {
         add(public.address.into(), format!("public address `{}` of tenant `{}`", public.name, public.tenant));
     }
     for route in cache.former_routes.all() {
-        let record = cache.host_of_dpu(&route.dpu);
-        let dpu = record.as_ref().and_then(|record| record.dpu(&route.dpu));
-        let name = dpu.map_or(route.dpu.as_str(), |dpu| &dpu.name);
+        let name = dpu_name(cache, &route.dpu);
         add(route.address.into(), format!("DPU {name}, which has not confirmed its end"));
     }
     rows

@@ -130,6 +130,9 @@ async fn a_public_address_that_a_quarantine_hides_is_named_as_lost() {
     for report in reports {
         site.report(report).await.unwrap();
     }
+    let asked = site::ListClaimsRequest { resource: "198.51.100.7".into(), ..Default::default() };
+    let claims = site.operators.list_claims(Request::new(asked)).await.unwrap().into_inner().claims;
+    assert!(claims.iter().any(|claim| claim.holder.starts_with("DPU host-1-dpu0, which has")), "{claims:?}");
     let lost = adopt_all(&site, 1).await.remove(0).lost;
     assert!(lost.iter().any(|what| what.starts_with("whether the public address 198.51.100.7 was")), "{lost:?}");
 }
