@@ -32,8 +32,8 @@ mod wipes;
 use std::time::SystemTime;
 
 use proto::site::{
-    Act, HostBmcsRequest, HostDetail, HostEvent, HostHistoryRequest, HostRef, LabelHostRequest, PassStepRequest,
-    ResetCounterRequest,
+    Act, HostBmcsRequest, HostDetail, HostEvent, HostHistoryRequest, HostRef, HostSummary, LabelHostRequest,
+    PassStepRequest, ResetCounterRequest,
 };
 
 use self::columns::labels;
@@ -399,19 +399,7 @@ pub(crate) fn show(host: &HostDetail) -> String {
     let waits = summary.requests.iter().filter(|request| !request.waits_for.is_empty());
     let waits: Vec<_> = waits.map(|request| format!("{} waits for {}", request.kind, request.waits_for)).collect();
     let network = if host.use_admin_network { "admin" } else { "tenant" };
-    let effect = if !summary.quarantine_waits_for.is_empty() {
-        format!("not in effect yet: it waits for {}", summary.quarantine_waits_for)
-    } else if summary.quarantine_leaves_open.is_empty() {
-        "all traffic is blocked".to_owned()
-    } else {
-        format!("traffic is blocked, except {}", summary.quarantine_leaves_open)
-    };
-    let quarantine = match host.quarantine_reason.as_str() {
-        _ if !summary.quarantined => String::new(),
-        "" => effect,
-        reason if summary.quarantine_waits_for.is_empty() => format!("{effect}: {reason}"),
-        reason => format!("{effect}; its reason is: {reason}"),
-    };
+    let quarantine = describe_quarantine(&summary, &host.quarantine_reason);
     let power = power::in_words(&summary, now);
     let mut parts = vec![fields(&[
         ("host", format!("{}  {}", summary.name, summary.machine_id)),
@@ -466,4 +454,19 @@ pub(crate) fn show(host: &HostDetail) -> String {
         parts.push(table(["AT", "WHO", "WHAT", "REASON"], host.acts.iter().map(row).collect(), ""));
     }
     parts.join("\n\n")
+}
+
+/// Says what a host's quarantine does, and why the host has it. It is empty if the host has none.
+fn describe_quarantine(summary: &HostSummary, reason: &str) -> String {
+    if !summary.quarantined {
+        return String::new();
+    }
+    let (effect, before_reason) = if !summary.quarantine_waits_for.is_empty() {
+        (format!("not in effect yet: it waits for {}", summary.quarantine_waits_for), "; its reason is: ")
+    } else if summary.quarantine_leaves_open.is_empty() {
+        ("all traffic is blocked".to_owned(), ": ")
+    } else {
+        (format!("traffic is blocked, except {}", summary.quarantine_leaves_open), ": ")
+    };
+    if reason.is_empty() { effect } else { format!("{effect}{before_reason}{reason}") }
 }

@@ -7,8 +7,14 @@ use rules::{AlertSeen, Purpose, RuleSet};
 use super::gravity::{Gravity, RankedAlerts};
 
 /// Returns the words for a host that is listed as quarantined.
-pub(super) fn quarantine_remark(record: &HostRecord) -> &'static str {
-    if record.dpu_without_quarantine().is_some() { "the backup's quarantine is not in effect" } else { "in quarantine" }
+pub(super) fn quarantine_remark(host: &HostSummary, record: &HostRecord) -> &'static str {
+    if record.dpu_without_quarantine().is_some() {
+        "the backup's quarantine is not in effect"
+    } else if host.quarantine_waits_for.is_empty() {
+        "in quarantine"
+    } else {
+        "quarantine not in effect yet"
+    }
 }
 
 /// `host` has to have its reason, its requests, and why it is withheld.
@@ -16,7 +22,7 @@ pub(super) fn headline(host: &HostSummary, record: &HostRecord, rules: &RuleSet,
     let own = own_reason(host);
     let mut parts = Vec::new();
     if host.quarantined {
-        parts.push(quarantine_remark(record).to_owned());
+        parts.push(quarantine_remark(host, record).to_owned());
     }
     parts.push(own.clone());
     if let Some((gravity, seen)) = alerts.gravest() {

@@ -232,7 +232,7 @@ fn assessed_by(
         _ if let Some((Gravity::Danger, probe)) = gravest => format!("alert {probe}"),
         (Some(Trouble::NeedsOperator), Some(failure)) => gist_of(&failure.cause),
         (Some(Trouble::Withheld), _) => format!("{withheld_by}: cannot be allocated"),
-        (Some(Trouble::Quarantined), _) => quarantine_remark(record).to_owned(),
+        (Some(Trouble::Quarantined), _) => quarantine_remark(&host, record).to_owned(),
         (Some(Trouble::Alerting), _) => format!("alert {}", probes.join(", ")),
         _ => gist_of(&host.reason),
     };

@@ -212,7 +212,7 @@ impl Plan {
         let said = format!(
             "{}{}",
             if dry_run { "would be " } else { "" },
-            if self.withdraw { "withdrawn" } else { "requested" }
+            if self.withdraw { "withdrawn if open" } else { "requested" }
         );
         let mut sum =
             format!("{} {said} for {} of {} hosts, {refused} refused", self.title(), accepted.len(), self.hosts.len());

@@ -178,6 +178,12 @@ impl Options {
             let plan = Plan::select(&mut controller, selector, request).await?.for_verb(operation);
             return plan.carry_out(&mut controller, self.consent, format).await;
         }
+        if turns_on
+            && let Ok(Some(host)) = controller.host(&name).await
+            && app::trouble::is_in_danger(&host)
+        {
+            terminal::warn(&format!("{name} still has an alert of danger, such as a leak, and is asked to come on"));
+        }
         let host = match harm(&request).filter(|_| self.consent.is_needed()) {
             Some(harm) => confirm_and_request(&mut controller, request, &format!("this {}", harm.text)).await?,
             None => controller.site.request_host(request).await.map(|_| name.clone()).map_err(failure)?,

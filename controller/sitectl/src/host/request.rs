@@ -148,7 +148,11 @@ pub(super) async fn one(
     let said = if request.withdraw { "withdrawn" } else { "requested" };
     let would = if dry_run { "would be " } else { "" };
     let title = verb.map_or(request.kind.clone(), str::to_owned);
-    let text = format!("{title} {would}{said} for {}", request.host);
+    let text = if request.withdraw && is_known_to_be_absent(&mut controller, &request).await {
+        format!("nothing {would}withdrawn: {} has no open request for {title}", request.host)
+    } else {
+        format!("{title} {would}{said} for {}", request.host)
+    };
     let (name, kind, withdraw) = (request.host.clone(), request.kind.clone(), request.withdraw);
     warn_of_leftovers(&mut controller, &request).await;
     if dry_run {
@@ -190,6 +194,12 @@ pub(super) async fn one(
     let waits = pending.map(|pending| pending.waits_for).filter(|what| !what.is_empty());
     let waits = waits.map(|what| format!("\nit waits for {what}")).unwrap_or_default();
     format.answer(&serde_json::json!({}), |_| format!("{text}{waits}"))
+}
+
+/// Returns true if the host shows no open request of this kind. It has then ended, or was made for another host.
+async fn is_known_to_be_absent(controller: &mut Controller, request: &HostRequest) -> bool {
+    let host = controller.host(&request.host).await.ok().flatten();
+    host.is_some_and(|host| host.requests.iter().all(|open| open.kind != request.kind))
 }
 
 /// Fails if the host would refuse the request now. Returns the host, and the request that holds only while it is so.

@@ -43,6 +43,8 @@ async fn the_line_of_a_rented_host_begins_with_its_gravest_alert_and_keeps_the_c
 
     site.put_report(&host(1), "floor", Merge, vec![lasting("Leak", "wet", &["Leak"])]).await.unwrap();
     desk.succeed("dpu quarantine host-1").await;
+    assert!(line(&desk).await.starts_with("alert Leak: wet; quarantine not in effect yet; out of service: cables"));
+    site.acknowledge_all(1).await;
     assert!(line(&desk).await.starts_with("alert Leak: wet; in quarantine; out of service: cables"));
     assert_eq!(site.list_hosts().await[0].gravity, "danger");
 
@@ -99,4 +101,26 @@ async fn the_list_of_instances_shows_a_fault_beside_planned_maintenance() {
     desk.succeed("host cordon host-1").await;
     let listed = desk.printed("instance list").await;
     assert!(listed.contains("plan maintenance") && listed.contains("the host is not healthy"), "{listed}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_operator_who_gives_a_leaking_host_power_is_warned() {
+    let desk = Desk::serving(ManagedSite::start(1, "Ready").await).await;
+    let is_warned = async |line: &str| desk.run(line).await.text().contains("still has an alert of danger");
+    assert!(!is_warned("host power host-1 on --no-wait").await);
+    desk.controller.put_report(&host(1), "floor", Merge, vec![lasting("Leak", "wet", &["Leak"])]).await.unwrap();
+    assert!(is_warned("host power host-1 on --no-wait").await);
+    assert!(is_warned("host reboot host-1 --no-wait").await);
+    assert!(!is_warned("host power host-1 off --no-wait").await);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn only_an_open_request_is_said_to_be_withdrawn() {
+    let desk = rented().await;
+    desk.succeed("host request host-1 host_reprovision").await;
+    desk.expect(&[
+        ("host request host-1 host_reprovision --withdraw", 0, "host_reprovision withdrawn for host-1"),
+        ("host request host-1 host_reprovision --withdraw", 0, "nothing withdrawn"),
+    ])
+    .await;
 }

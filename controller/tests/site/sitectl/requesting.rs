@@ -11,7 +11,7 @@ async fn a_destructive_request_on_a_terminal_needs_the_name() {
     site.expect(&[
         ("host request host-1 decommission", 1, "cannot be decommissioned"),
         ("host request host-1 force_delete --dry-run --yes", 0, "would be requested"),
-        ("host request host-1 force_delete --withdraw", 0, "withdrawn"),
+        ("host request host-1 force_delete --withdraw", 0, "nothing withdrawn: host-1 has no open request"),
     ])
     .await;
     let shown = site.on_terminal("host request host-1 force_delete", "host-2").await;
@@ -73,7 +73,7 @@ async fn a_plan_spares_hosts_that_have_changed_since() {
         ("host request --selector pool=new retry", 3, "no host matches"),
         ("host request --selector pool=old retyr", 1, "did you mean `retry`?"),
         ("host request --selector pool=old retry", 1, "retry requested for 0 of 2 hosts, 2 refused"),
-        ("host request --selector pool=old manual_upgrade_done --withdraw", 0, "withdrawn for 2 of 2 hosts"),
+        ("host request --selector pool=old manual_upgrade_done --withdraw", 0, "withdrawn if open for 2 of 2 hosts"),
         ("host request --selector pool=old force_delete --yes", 2, "needs a saved selection"),
         (&format!("host request --selector pool=old force_delete --plan {plan}"), 2, "with --dry-run"),
         (
