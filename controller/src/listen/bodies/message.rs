@@ -56,7 +56,11 @@ async fn read(mut body: Body, room: &Room) -> Result<Vec<u8>, Status> {
         }
     }
     let mut framed = buffer.into_bytes();
-    framed.truncate(announced.unwrap_or(HEADER_BYTES));
+    // A client that gives a call up ends its body early. tonic would count that as an internal error.
+    let Some(length) = announced.filter(|length| *length <= framed.len()) else {
+        return Err(Status::invalid_argument("the request has ended before its message"));
+    };
+    framed.truncate(length);
     Ok(framed)
 }
 

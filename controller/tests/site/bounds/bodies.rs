@@ -9,6 +9,7 @@ use proto::{
 use serde_json::{Value, json};
 use tokio::{io::AsyncWriteExt as _, net::TcpStream};
 use tonic::Code;
+use tower::ServiceExt as _;
 
 use crate::support::{Daemon, config, dpu, eventually, healthy, start};
 
@@ -99,5 +100,19 @@ async fn unfinished_bodies_are_bounded_and_keep_neither_dpus_nor_small_calls_out
     drop(unfinished);
     eventually("the room to be free again", async || plan(4 << 20).await == answered).await;
     drop(channel);
+    daemon.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_request_that_ends_early_is_no_internal_error() {
+    let dir = testbed::test_dir();
+    let daemon = start(dir.path(), config(dir.path(), "")).await;
+    for sent in [&[][..], &[0, 0], &[0, 0, 0, 0, 2, 8]] {
+        let body = tonic::body::Body::new(http_body_util::Full::new(hyper::body::Bytes::from_static(sent)));
+        let request = hyper::Request::post("/forge.Forge/Version").header("content-type", "application/grpc");
+        let answer = daemon.channel().await.oneshot(request.body(body).unwrap()).await.unwrap();
+        let status = tonic::Status::from_header_map(answer.headers()).unwrap();
+        assert_eq!(status.code(), Code::InvalidArgument, "{sent:?}: {status}");
+    }
     daemon.stop().await;
 }
