@@ -82,7 +82,11 @@ pub async fn inspect_installation(mut settings: Settings, report: &HealthReport)
     for (probe, key) in OPTIONAL {
         let id = probe.id();
         if !report.successes.iter().any(|it| it.id == id) && !report.alerts.iter().any(|it| it.id == id) {
-            let detail = format!("`{key}` is not set, or what it probes does not run");
+            let detail = if probe == Probe::DhcpServer && settings.dhcp.server == DhcpServer::Builtin {
+                "the built-in server serves nothing yet, or `health.probes` leaves it out".to_owned()
+            } else {
+                format!("`{key}` is not set, or what it probes does not run")
+            };
             found.push(Inspected { part: id, verdict: "skipped", detail });
         }
     }
