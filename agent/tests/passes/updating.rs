@@ -224,9 +224,13 @@ async fn crashes_on_probation_count_in_spite_of_reports_and_an_orderly_stop_does
     dpu.configure(&json!({ "updates": { "probation_secs": 3600 } }));
     let new = build(&controller, "");
     controller.wants(with(1, new.clone()));
-    for end in [Signal::KILL, Signal::TERM, Signal::KILL, Signal::KILL] {
+    for (has_crashed, end) in [(false, Signal::KILL), (true, Signal::TERM), (true, Signal::KILL), (true, Signal::KILL)]
+    {
         let mut agent = start(&dpu);
-        steadily(&controller, "the new build", |runs| runs.agent_sha256 == new.agent_sha256).await;
+        let is_new = |runs: &RunningSoftware| {
+            runs.agent_sha256 == new.agent_sha256 && runs.has_crashed_on_probation == has_crashed
+        };
+        steadily(&controller, "the new build", is_new).await;
         signal(&agent, end);
         agent.wait().await.unwrap();
     }

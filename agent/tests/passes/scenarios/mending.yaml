@@ -42,6 +42,10 @@
     - then: { commands: [], alerts: [] }
 
 - scenario: files of which there is no record are written again, without an alert
+  cases:
+    - by command: { rest: false }
+      by REST: { rest: true }
+  rest: $rest
   settings: { hbn: { root_dir: "{dpu}", nvue_file: /nvue.yaml, policy_dir: /etc/cumulus/acl/policy.d } }
   steps:
     - files: { state/applied/written-files.json: null, etc/frr/frr.conf: a, etc/frr/daemons: b, etc/network/interfaces: c }

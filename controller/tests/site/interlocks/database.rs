@@ -63,6 +63,38 @@ async fn a_report_that_waits_behind_an_acceptance_does_not_fence_the_dpu_again()
     assert!(version.starts_with("V8-T"), "{version}");
 }
 
+#[tokio::test]
+async fn a_poll_that_waits_behind_an_acceptance_does_not_fence_the_dpu_again() {
+    const RUNS: &str = "V7-T1733950583707475";
+    let site = ManagedSite::start(1, "Ready").await;
+    let operator = app::ops::Caller::new(app::ops::Role::Operator, None);
+    let slow_writer = site.store.write().await.unwrap();
+    let until_queued = async |writers| {
+        while site.store.queued_writers() < writers {
+            tokio::task::yield_now().await;
+        }
+    };
+    let poll_after = async |writers| {
+        until_queued(writers).await;
+        let mut poll = app::ops::ConfigPoll::default();
+        poll.running.network = Some(RUNS.parse().unwrap());
+        site.app.operations().dpu_config(&operator, &dpu(1, 0), poll).await
+    };
+    let acceptance = async {
+        until_queued(1).await;
+        accept(&site).await
+    };
+    let end_of_slow_writer = async {
+        until_queued(3).await;
+        drop(slow_writer);
+    };
+    let (first, accepted, late, ()) = tokio::join!(poll_after(0), acceptance, poll_after(2), end_of_slow_writer);
+    accepted.unwrap();
+    assert!(first.is_err() && late.is_err());
+    let version = site.config(&dpu(1, 0)).await.unwrap().managed_host_config_version;
+    assert!(version.starts_with("V8-T"), "{version}");
+}
+
 async fn quarantine(site: &ManagedSite) {
     let operator = app::ops::Caller::new(app::ops::Role::Operator, None);
     site.app.operations().set_quarantine(&operator, &host(1), None).await.unwrap();
@@ -302,6 +334,16 @@ async fn a_call_home_ends_an_installation_whose_result_a_restore_has_lost() {
     let dpu = app::ops::Caller::new(app::ops::Role::Machine(dpu(1, 0)), None);
     site.app.operations().phone_home(&dpu, id.value.parse().unwrap()).await.unwrap();
     assert_eq!(site.record(1).await.installation().unwrap().stage, fleet::InstallStage::Done);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_restart_of_an_instance_that_had_failed_is_not_awaited() {
+    let site = ManagedSite::start(1, "Ready").await;
+    let id = super::rent(&site, 1).await.remove(0);
+    let lost = fleet::Installation::lost_in_restore(Timestamp::now().micros());
+    site.write(async |tx| tx.put_finding(&host(1), &lost.finding(Timestamp::now())).await.unwrap()).await;
+    let desk = crate::support::Desk::serving(site.with_boot_service()).await;
+    desk.expect(&[(&format!("instance reboot {} --wait", id.value), 1, "but it had failed before")]).await;
 }
 
 #[tokio::test]

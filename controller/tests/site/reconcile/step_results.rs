@@ -1,6 +1,6 @@
 //! A site's step can be refused or passed, and the disks that it keeps outlast it.
 
-use app::ops::{Caller, OpError, Role};
+use app::ops::{Caller, OpError, Role, WorkScope};
 use controller::Proposal;
 use proto::{
     forge::{DpuNetworkStatus, TenantState},
@@ -194,6 +194,21 @@ async fn an_observer_decides_no_step() {
     let pass = site::PassStepRequest { host: "host-1".into(), step: "approval".into(), erase: false };
     assert!(matches!(operations.pass_step(&observer, &pass).await, Err(OpError::PermissionDenied(_))));
     assert_waits(&site, "step `approval`").await;
+}
+
+#[tokio::test]
+async fn a_service_takes_only_the_orders_of_its_scope() {
+    let site = site_with(example("approval")).await;
+    site.create_instance(1, &site.create_vpc().await).await;
+    reason(&site).await;
+    let order = site.record(1).await.work[0].id.to_string();
+    for (scope, is_denied) in [("site.other", true), ("site.*", false)] {
+        let service = Caller::new(Role::Service(WorkScope::matching(&[scope.to_owned()])), None);
+        let take = site::TakeWorkRequest { order: order.clone(), holder: "service".into(), lease_seconds: 0 };
+        let answer = site.app.operations().take_work(&service, &take).await.map(drop);
+        assert_eq!(matches!(answer, Err(OpError::PermissionDenied(_))), is_denied, "{scope}: {answer:?}");
+        assert_eq!(answer.is_ok(), !is_denied, "{scope}: {answer:?}");
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]

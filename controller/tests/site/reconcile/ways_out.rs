@@ -320,6 +320,21 @@ async fn a_system_that_never_calls_home_exceeds_a_time_limit() {
 }
 
 #[tokio::test]
+async fn a_release_that_is_held_up_gives_a_rented_host_a_time_limit_again() {
+    let (site, instance) = booting().await;
+    call_home(&site, &instance).await;
+    let limit_after = async |minutes| {
+        let record = site.record(1).await;
+        let operations = site.app.operations();
+        let snapshot = operations.queries().snapshot(&record, Timestamp::now().after(Duration::from_mins(minutes)));
+        operations.queries().rules_of(&record).sla(&snapshot)
+    };
+    assert_eq!(limit_after(11).await, None);
+    site.release(&instance).await.unwrap();
+    assert_eq!([limit_after(9).await, limit_after(11).await], [None, Some(600)]);
+}
+
+#[tokio::test]
 async fn a_reinstalled_system_has_to_call_home_again() {
     let (site, instance) = booting().await;
     call_home(&site, &instance).await;

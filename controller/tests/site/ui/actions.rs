@@ -60,6 +60,16 @@ impl OnCallSite {
         Self { operator: browser(&site, Some(&pair)), site, bmc, page: page_url(address) }
     }
 
+    /// Returns the site after a restore of its database, which has paused it.
+    async fn after_restore(mut self) -> Self {
+        let dir = self.site._dir.path();
+        self.site.daemon.stop().await;
+        let config = Config::read(&dir.join("config.toml")).unwrap();
+        ::store::restore_external(&config, None, "ada", "").await.unwrap();
+        self.site.daemon = start(dir, config).await;
+        self
+    }
+
     /// Runs `sitectl` as an operator, and returns what it has printed.
     pub(super) async fn must(&self, line: &str) -> String {
         let url = format!("https://{}", self.site.daemon.address.replace("127.0.0.1", "localhost"));
@@ -130,6 +140,17 @@ async fn a_power_off_names_its_tenant_needs_a_second_step_and_acts_once() {
     let acts = site.acts("wet").await;
     assert_eq!((acts.len(), site.bmc.is_off()), (1, false), "{acts:?}");
     assert_eq!(acts[0]["author"], site.acts("dry").await[0]["author"]);
+    site.site.daemon.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_paused_site_names_a_possible_tenant_and_turns_its_host_off() {
+    let site = OnCallSite::with_actions().await.after_restore().await;
+    let form = site.open("power_off").await;
+    site.send(format!("{form}&reason=wet"), 200, "may have a tenant").await;
+    assert!(!site.bmc.is_off());
+    site.send(format!("{form}&reason=wet&agreed=true"), 200, "is requested for host-1").await;
+    eventually("the host to be off", async || site.bmc.is_off()).await;
     site.site.daemon.stop().await;
 }
 
