@@ -85,7 +85,7 @@ impl Condition {
     /// Describes it for a tenant, who is told neither the names of machines nor an operator's reason.
     pub(crate) fn details(self) -> &'static str {
         match self {
-            Self::Quarantined => "the site has quarantined the host, which cuts it off from the network",
+            Self::Quarantined => "the site has quarantined the host, to cut it off from the network",
             Self::Fenced => "the host's network takes no changes until the site's operators have checked it",
             Self::Silent => "the host's network card does not report, so the host may be off or cut off",
             Self::Degraded => "the host's network card reports a fault, such as a link that is down",

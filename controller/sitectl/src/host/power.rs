@@ -182,7 +182,7 @@ impl Options {
             && let Ok(Some(host)) = controller.host(&name).await
             && app::trouble::is_in_danger(&host)
         {
-            terminal::warn(&format!("{name} still has an alert of danger, such as a leak, and is asked to come on"));
+            terminal::warn(&format!("{name} is asked to come on although it is in danger: {}", host.headline));
         }
         let host = match harm(&request).filter(|_| self.consent.is_needed()) {
             Some(harm) => confirm_and_request(&mut controller, request, &format!("this {}", harm.text)).await?,

@@ -148,8 +148,13 @@ pub(super) async fn one(
     let said = if request.withdraw { "withdrawn" } else { "requested" };
     let would = if dry_run { "would be " } else { "" };
     let title = verb.map_or(request.kind.clone(), str::to_owned);
-    let text = if request.withdraw && is_known_to_be_absent(&mut controller, &request).await {
-        format!("nothing {would}withdrawn: {} has no open request for {title}", request.host)
+    let is_absent = request.withdraw && is_known_to_be_absent(&mut controller, &request).await;
+    let answer = if is_absent { serde_json::json!({"nothing_open": true}) } else { serde_json::json!({}) };
+    let text = if is_absent {
+        format!(
+            "nothing {would}withdrawn: {} has no open request for {title}, and work that has begun goes on",
+            request.host
+        )
     } else {
         format!("{title} {would}{said} for {}", request.host)
     };
@@ -157,7 +162,7 @@ pub(super) async fn one(
     warn_of_leftovers(&mut controller, &request).await;
     if dry_run {
         try_out(&mut controller, request, refuses_rented).await?;
-        return format.answer(&serde_json::json!({}), |_| text);
+        return format.answer(&answer, |_| text);
     }
     match harm(&request).map(|harm| format!("`{title}` {}", harm.text)) {
         Some(effect) if refuses_rented => {
@@ -184,7 +189,7 @@ pub(super) async fn one(
             Some(_) => until_done(&mut controller, &name, &kind, limit).await?,
             None => until_ended(&mut controller, &name, &kind, limit).await?,
         };
-        return format.answer(&serde_json::json!({}), |_| format!("{text}\n{end}"));
+        return format.answer(&answer, |_| format!("{text}\n{end}"));
     }
     // The host may be gone already, and the request is made in any case.
     let host = controller.host(&name).await.ok().flatten();
@@ -193,7 +198,7 @@ pub(super) async fn one(
     let pending = delayed.and_then(|host| host.requests.into_iter().find(|request| request.kind == kind));
     let waits = pending.map(|pending| pending.waits_for).filter(|what| !what.is_empty());
     let waits = waits.map(|what| format!("\nit waits for {what}")).unwrap_or_default();
-    format.answer(&serde_json::json!({}), |_| format!("{text}{waits}"))
+    format.answer(&answer, |_| format!("{text}{waits}"))
 }
 
 /// Returns true if the host shows no open request of this kind. It has then ended, or was made for another host.

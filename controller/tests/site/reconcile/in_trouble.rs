@@ -106,7 +106,7 @@ async fn the_list_of_instances_shows_a_fault_beside_planned_maintenance() {
 #[tokio::test(flavor = "multi_thread")]
 async fn an_operator_who_gives_a_leaking_host_power_is_warned() {
     let desk = Desk::serving(ManagedSite::start(1, "Ready").await).await;
-    let is_warned = async |line: &str| desk.run(line).await.text().contains("still has an alert of danger");
+    let is_warned = async |line: &str| desk.run(line).await.text().contains("it is in danger: alert Leak: wet");
     assert!(!is_warned("host power host-1 on --no-wait").await);
     desk.controller.put_report(&host(1), "floor", Merge, vec![lasting("Leak", "wet", &["Leak"])]).await.unwrap();
     assert!(is_warned("host power host-1 on --no-wait").await);
@@ -121,6 +121,7 @@ async fn only_an_open_request_is_said_to_be_withdrawn() {
     desk.expect(&[
         ("host request host-1 host_reprovision --withdraw", 0, "host_reprovision withdrawn for host-1"),
         ("host request host-1 host_reprovision --withdraw", 0, "nothing withdrawn"),
+        ("host request host-1 host_reprovision --withdraw -o json", 0, "nothing_open"),
     ])
     .await;
 }
