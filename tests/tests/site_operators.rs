@@ -23,8 +23,8 @@ async fn all_dpus_cut_off_a_host_in_quarantine_until_it_ends() -> Result<()> {
         let said = site.must("dpu quarantine host-1 --reason scan")?;
         ensure!(said.contains("block all its traffic once they have applied it"), "{said}");
         ensure!(version(site).await? != before.0, "the intent has no version of its own");
-        ensure!(site.must("host list")?.contains("in quarantine"), "it is not in the list");
         site.dpus_ready(&host, SECS).await?;
+        ensure!(site.must("host list")?.contains("in quarantine"), "it is not in the list");
         let shown = site.must("host show host-1")?;
         ensure!(shown.contains("all traffic is blocked: scan"), "{shown}");
         for dpu in ["host-1-dpu0", "host-1-dpu1"] {
