@@ -313,6 +313,10 @@ pub(super) async fn reinstall(site: &mut Site, server: &Server) -> Result<()> {
         // After a restore, the tenant may have to name the disk, and these machines do not model where a system is.
         site.expect_refusal("has lost which disk");
         site.expect_refusal("has not confirmed what this instance's host runs");
+        // The site hears nothing of a host whose stop a restore has lost, so its tenant has to start it first.
+        if !site.machines.with(&site.hosts[server.at].bmc, |machine| machine.on) {
+            site.expect_refusal("does not relay boot requests while it is not reporting");
+        }
         return Ok(());
     }
     if let Some(rental) = rental(site, &server.id) {

@@ -1,0 +1,22 @@
+title: A tenant has to start an instance whose stop a restore has lost, before it can reinstall it
+events:
+  - tenants: {do: create_server, tenant: blue, name: web, host: 1, image: true}
+  - wait: 30
+  - recovery: {do: back_up}
+  - wait: 240
+  - tenants: {do: stop, tenant: blue, name: web, graceful: false}
+  - wait: 187
+  - recovery: {do: restore}
+  - wait: 115
+  - tenants: {do: reinstall, tenant: blue, name: web}
+  - recovery: {do: resume, force: true}
+  - wait: 422
+  - tenants: {do: reinstall, tenant: blue, name: web}
+  - wait: 431
+  - recovery: {do: recover}
+  - wait: 90
+  - recovery: {do: resume, force: false}
+  - rest
+  - tenants: {do: start, tenant: blue, name: web}
+  - rest
+  - tenants: {do: reinstall, tenant: blue, name: web}
