@@ -88,8 +88,6 @@ pub(super) async fn rehearse(machine: &Machine<'_>, dry_run: &DryRun, may_get_op
     } else if has_no_option && may_get_options {
         let why = format!("{mac} has no HTTP boot option yet, which may come with the BIOS's new settings");
         report.note_not_checked(TOPIC, &why);
-    } else if has_no_option && !is_listed {
-        // A mistyped address has no boot option on any host, so that is no verdict on this one.
     } else if report.require(TOPIC, result).is_some() {
         report.setup.boot_order = Some(changes);
     }

@@ -125,9 +125,7 @@ async fn a_link_to_the_bmc_is_never_the_boot_port() {
         assert_lines(&check(&client(), &access, Some(OF_LINK)).await.missing, &["belongs to the BMC"]);
     }
     let (_bmc, access) = vendor("hpe").await;
-    let mistyped = check(&client(), &access, Some("9c:63:c0:a1:b2:ff")).await;
-    assert_not_checked(&mistyped, "--mac may be mistyped");
-    assert_lines(&mistyped.missing, &[]);
+    assert_not_checked(&check(&client(), &access, Some("9c:63:c0:a1:b2:ff")).await, "--mac may be mistyped");
     assert!(!check(&client(), &access, MAC).await.not_checked.concat().contains("mistyped"));
 }
 
