@@ -26,7 +26,7 @@ pub(crate) struct Server {
     pub(crate) partition: Option<String>,
     /// Its tenant has stopped it, and has not started it since.
     pub(crate) is_stopped: bool,
-    /// An installation or an update was open at its stop, and powers it on again (docs/instances.md).
+    /// An installation, an update or a restart was open at its stop, and powers it on again (docs/instances.md).
     pub(crate) may_be_started: bool,
     /// What its tenant saw at the last look. All fields are empty if the site did not list it.
     pub(crate) shown: proto::tenants::Server,

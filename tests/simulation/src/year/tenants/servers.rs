@@ -263,11 +263,16 @@ pub(super) fn shut_down(site: &mut Site, server: &Server) {
     }
     let Some(rental) = rental(site, &server.id).filter(|rental| rental.runs()) else { return };
     rental.is_down = true;
-    site.machines.with(&site.hosts[server.at].bmc, |machine| {
+    let boots = site.machines.with(&site.hosts[server.at].bmc, |machine| {
         machine.on = false;
         machine.power_losses += 1;
+        machine.boots
     });
-    site.world.tenants.change(&server.id, |server| server.is_stopped = true);
+    site.world.tenants.change(&server.id, |server| {
+        server.is_stopped = true;
+        // Unlike a stop, this does not end a restart that the tenant has asked for.
+        server.may_be_started |= server.last_restart.is_some_and(|restart| restart.boots == boots);
+    });
 }
 
 pub(super) async fn start(site: &mut Site, server: &Server) -> Result<()> {
