@@ -202,6 +202,8 @@ fn needs_supervisor_dhcpcd_and_dhclient_get_both_addresses_and_renew_them() {
     let mut dhcpcd = site.start_client("dhcpcd", &format!("dhcpcd -B -f {} -c /usr/bin/env eth0", config.display()));
     site.until_told(&dhcpcd, &[of_ipv4, of_ipv6].concat());
     dhcpcd.block_stop();
+    // A helper process of dhcpcd can outlive it, and would keep the DHCP ports from dhclient.
+    site.lab.kill_all("host");
 
     // dhclient leaves the interface to its script. A renewal goes to the gateway, which takes an address.
     site.lab.ip("host", "addr flush dev eth0 scope global");

@@ -101,6 +101,8 @@ fn boot(lab: &Lab, server: &Process, system: u8, address: &str) -> String {
     });
     let routes = lab.ip("host", "-6 route");
     client.block_stop();
+    // A helper process of dhcpcd can outlive it, and would keep the DHCP port from the next system.
+    lab.kill_all("host");
     routes
 }
 

@@ -7,14 +7,17 @@ use std::{
     path::{Path, PathBuf},
     process::{Command, Stdio},
     sync::atomic::{AtomicU32, Ordering},
+    time::Duration,
 };
 
 use tempfile::TempDir;
 
 use super::started;
-use crate::{Process, process::signal};
+use crate::{Process, block_until, process::signal};
 
 const PREFIX: &str = "real";
+/// A killed process is gone within this time, even on a busy machine.
+const KILL_LIMIT: Duration = Duration::from_secs(60);
 
 /// Network namespaces and a directory for one test; dropping this removes both, with all their processes.
 ///
@@ -122,6 +125,17 @@ impl Lab {
         let log = self.path().join(format!("{node}-{name}.log"));
         started(Process::new(&format!("{name} on {node}"), command, log))
     }
+
+    /// Kills all processes of a node, and waits until they are gone. Some programs have children that outlive them.
+    ///
+    /// # Panics
+    /// If one does not end.
+    pub fn kill_all(&self, node: &str) {
+        block_until(&format!("the end of all processes on {node}"), KILL_LIMIT, || {
+            let killed = kill_processes(&self.namespace(node));
+            if killed.is_empty() { Ok(()) } else { Err(format!("{killed:?}")) }
+        });
+    }
 }
 
 impl Drop for Lab {
@@ -134,14 +148,21 @@ impl Drop for Lab {
 
 /// Kills all processes in a namespace and removes it.
 fn remove(namespace: &str) {
-    let quiet = |arguments: &[&str]| Command::new("ip").args(arguments).stderr(Stdio::null()).output();
-    if let Ok(listed) = quiet(&["netns", "pids", namespace]) {
-        let listed = String::from_utf8_lossy(&listed.stdout).into_owned();
-        for process in listed.split_whitespace().filter_map(|id| id.parse().ok()) {
-            signal(process, "KILL");
-        }
+    kill_processes(namespace);
+    let _ = Command::new("ip").args(["netns", "del", namespace]).stderr(Stdio::null()).output();
+}
+
+/// Sends SIGKILL to all processes in a namespace, and returns their ids.
+fn kill_processes(namespace: &str) -> Vec<u32> {
+    let Ok(listed) = Command::new("ip").args(["netns", "pids", namespace]).stderr(Stdio::null()).output() else {
+        return Vec::new();
+    };
+    let listed = String::from_utf8_lossy(&listed.stdout);
+    let processes = Vec::from_iter(listed.split_whitespace().filter_map(|id| id.parse().ok()));
+    for process in &processes {
+        signal(*process, "KILL");
     }
-    let _ = quiet(&["netns", "del", namespace]);
+    processes
 }
 
 /// Removes the namespaces of labs whose test process is gone.
