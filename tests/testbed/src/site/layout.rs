@@ -289,8 +289,9 @@ impl SiteDir {
                 "confirm_secs": plan.confirm_secs,
                 "steady_secs": 0,
                 "representor_ip": [],
-                "policy_dir": dir.join(crate::dpu::POLICY_DIR),
-                "nvue_file": dir.join("nvue_startup.yaml"),
+                "root_dir": dir,
+                "policy_dir": format!("/{}", crate::dpu::POLICY_DIR),
+                "nvue_file": "/nvue_startup.yaml",
             },
             "dhcp": {
                 "server": "kea",
