@@ -193,9 +193,14 @@ pub(super) fn is_name_of_leak_sensor(name: &str) -> bool {
 }
 
 fn may_be_infiniband(adapter: &Value) -> bool {
+    /// These words mark the ConnectX models that have only Ethernet, as in `ConnectX-6 Dx`.
+    const ETHERNET_ONLY: [&str; 3] = ["dx", "lx", "en"];
     let text = |property: &str| adapter[property].as_str().unwrap_or_default().to_ascii_lowercase();
     let maker = text("Manufacturer");
-    ["mellanox", "mlnx", "nvidia"].iter().any(|name| maker.contains(name)) && !text("Model").contains("bluefield")
+    let model = text("Model");
+    let is_nvidias = ["mellanox", "mlnx", "nvidia"].iter().any(|name| maker.contains(name));
+    let has_only_ethernet = model.split(|c: char| !c.is_ascii_alphanumeric()).any(|word| ETHERNET_ONLY.contains(&word));
+    is_nvidias && !has_only_ethernet && !model.contains("bluefield")
 }
 
 impl Part {

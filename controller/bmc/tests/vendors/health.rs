@@ -184,8 +184,13 @@ async fn drives_without_a_real_serial_are_not_taken_for_one() {
 }
 
 #[tokio::test]
-async fn the_serials_of_gpus_and_of_adapters_that_are_no_dpus_are_read() {
-    for (model, adapters) in [("ConnectX-8 800GE 2P NIC", vec![Some("MT1".to_owned())]), ("BlueField-3 DPU", vec![])] {
+async fn the_serials_of_gpus_and_of_adapters_that_can_have_infiniband_are_read() {
+    for (model, adapters) in [
+        ("ConnectX-8 800GE 2P NIC", vec![Some("MT1".to_owned())]),
+        ("BlueField-3 DPU", vec![]),
+        ("ConnectX-6 Dx Dual Port 100 GbE", vec![]),
+        ("MT2894 Family [ConnectX-6 Lx]", vec![]),
+    ] {
         let mut resources = machine_with_parts();
         resources.insert(
             "/redfish/v1/NIC1".into(),
