@@ -108,6 +108,9 @@ impl MovedAdapters {
         if !is_missed_elsewhere {
             received = self.in_other_hosts(name, &host.serials.new, |holders| &holders.former_owners);
         }
+        if !received.is_empty() {
+            host.doubt_unless_cable_shows_replacement(cabling, now);
+        }
         // Such an adapter may have taken the place of one whose loss no BMC can show.
         if let Some(&(serial, other)) = received.first()
             && !host.has_serials()
@@ -181,6 +184,19 @@ impl HostPorts {
     /// may have failed on another adapter than the one that has moved.
     fn does_fabric_explain(&self, adapters: usize) -> bool {
         self.adapters_where(|port| self.is_seen_in_other_host(port)).len() >= adapters
+    }
+
+    /// Puts all ports in doubt if another host's adapter has replaced one of this host's, and no new GUID on a cable shows which.
+    /// The link that is down may be another adapter's, while the replaced one has gone to that host with its cable.
+    fn doubt_unless_cable_shows_replacement(&mut self, cabling: &Cabling, now: Timestamp) {
+        // A BMC can show a replacement before any link of the starting host is up.
+        if !self.ports.iter().any(|port| port.is_own() && cabling.shows(port)) {
+            return;
+        }
+        self.doubt_replaced_adapters(|port| cabling.shows(port) || !port.place.has_stranger());
+        for port in self.ports.iter_mut().filter(|port| port.place.is_in_doubt()) {
+            port.want(None, now);
+        }
     }
 
     /// Puts the ports in doubt that have a cable or a key, even while they are down. Returns true if one was in none before.

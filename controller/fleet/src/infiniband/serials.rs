@@ -98,13 +98,13 @@ impl HostPorts {
 
     /// Puts all ports in doubt if the BMC has lost more adapters than the fabric accounts for. So an ordinary replacement,
     /// whose old GUID has left the fabric, cuts no other port off.
-    pub(super) fn doubt_replaced_adapters(&mut self, is_on_fabric: impl Fn(&Port) -> bool) {
+    pub(super) fn doubt_replaced_adapters(&mut self, seems_present: impl Fn(&Port) -> bool) {
         let Some(replaced) = self.serials.replaced().first() else { return };
         let linked = self.adapters_where(Port::was_linked);
         let explains_no_loss = self.adapters_where(|port| {
             // The serial number of an adapter that was accepted elsewhere may have been written off already.
             let is_written_off = port.is_given_up && !self.serials.former.is_empty();
-            is_written_off || (port.is_own() && is_on_fabric(port) && !self.is_seen_in_other_host(port))
+            is_written_off || (port.is_own() && seems_present(port) && !self.is_seen_in_other_host(port))
         });
         if linked.difference(&explains_no_loss).count() >= self.serials.lost.len() {
             return;
