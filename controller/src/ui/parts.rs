@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use app::Trouble;
 use maud::{Markup, PreEscaped, html};
+use proto::site::HostSummary;
 use types::Timestamp;
 
 use super::route::{Filters, link};
@@ -141,6 +142,20 @@ pub(super) fn trouble_title(trouble: Trouble) -> &'static str {
     }
 }
 
+/// Shows all troubles of a host. A quarantine is pending until the host's DPUs have confirmed it.
+pub(super) fn trouble_badges(host: &HostSummary) -> Markup {
+    html! {
+        @for trouble in Trouble::all_of(host) {
+            @if trouble == Trouble::Quarantined && !host.quarantine_waits_for.is_empty() {
+                (badge("bad", "Quarantine pending"))
+            } @else {
+                (trouble_badge(trouble))
+            }
+            " "
+        }
+    }
+}
+
 pub(super) fn trouble_badge(trouble: Trouble) -> Markup {
     badge(trouble.tone(), trouble_title(trouble))
 }
@@ -236,6 +251,15 @@ mod tests {
     fn a_message_has_no_markup_but_code() {
         assert_eq!(message("run `a <b>` <i>", 80).into_string(), "run <code>a &lt;b&gt;</code> &lt;i&gt;");
         assert_eq!(message("it`s <b>", 80).into_string(), "it`s &lt;b&gt;");
+    }
+
+    #[test]
+    fn a_quarantine_is_pending_until_the_dpus_have_confirmed_it() {
+        let confirmed = HostSummary { trouble: Trouble::Quarantined.name().to_owned(), ..Default::default() };
+        let waiting = HostSummary { quarantine_waits_for: "host-1-dpu0".to_owned(), ..confirmed.clone() };
+        assert!(trouble_badges(&confirmed).into_string().contains(">Quarantined<"));
+        let shown = trouble_badges(&waiting).into_string();
+        assert!(shown.contains(">Quarantine pending<") && !shown.contains("Quarantined"), "{shown}");
     }
 
     #[test]

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use app::Trouble;
 use fleet::natural_key;
 use maud::{Markup, html};
 use proto::site::{ExpectedHost, HostSummary, ListHostsRequest};
@@ -17,7 +16,7 @@ use crate::{
         command::Command,
         parts::{
             ROWS, ago, badge, bar, clipped, filter_form, host_link, message, next_page, next_row, state_link, table,
-            trouble_badge,
+            trouble_badges,
         },
         route::{Filters, link},
         sources::PageSources,
@@ -171,7 +170,7 @@ fn found_row(host: &HostSummary, now: Timestamp) -> Markup {
         td { (state_link(&host.state)) }
         td { (ago(&host.state_since, now)) }
         td.text {
-            @for trouble in Trouble::all_of(host) { (trouble_badge(trouble)) " " }
+            (trouble_badges(host))
             (message(if host.withheld.is_empty() { &host.reason } else { &host.withheld }, 400))
         }
     }

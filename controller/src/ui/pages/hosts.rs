@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use app::{Trouble, trouble::is_in_emergency};
+use app::trouble::is_in_emergency;
 use fleet::{HostRecord, SiteCache};
 use maud::{Markup, html};
 use proto::site::{HostSummary, ListHostsRequest};
@@ -18,7 +18,7 @@ use crate::{
         index::IndexEntry,
         list::{Layout, List, Note, Row},
         order::{Columns, Order},
-        parts::{ago, badge, clipped, host_link, message, rack_link, state_link, tenant_link, trouble_badge, unknown},
+        parts::{ago, badge, clipped, host_link, message, rack_link, state_link, tenant_link, trouble_badges, unknown},
         power::Power,
         route::{Route, link},
         sources::PageSources,
@@ -170,7 +170,7 @@ impl Row for ListedHost {
                 @if self.is_planned { (planned_badge()) " " }
                 @if !host.interlock.is_empty() { (badge("bad", "Held")) " " }
                 @if is_in_emergency(host) { (badge("bad", "Urgent")) " " }
-                @for trouble in Trouble::all_of(host) { (trouble_badge(trouble)) " " }
+                (trouble_badges(host))
                 @if self.is_listed_by_class {
                     strong { "Has only related alerts: " (clipped(&host.alerts.join(", "), 200)) "." } " "
                 }

@@ -31,7 +31,7 @@ use crate::{
     ui::{
         parts::{
             ago, badge, clipped, instance_link, message, pack_link, rack_link, seconds, state_link, tenant_link,
-            trouble_badge,
+            trouble_badges,
         },
         proposal::Action,
         route::link,
@@ -204,7 +204,7 @@ impl View for HostPage {
         html! {
             p class={ "notice verdict " (tone) } {
                 @if self.planned { (planned_badge()) " " }
-                @for trouble in Trouble::all_of(&self.summary) { (trouble_badge(trouble)) " " }
+                (trouble_badges(&self.summary))
                 (message(&self.verdict, self.verdict.len()))
             }
             @if !self.actions.is_empty() {
