@@ -3,6 +3,7 @@
 use std::{
     collections::BTreeMap,
     io::{self, Write as _},
+    ops::Not,
     path::Path,
 };
 
@@ -13,6 +14,7 @@ use tonic::Code;
 use super::{
     harm::{harm, rented},
     leftovers::warn_of_leftovers,
+    request::has_nothing_to_withdraw,
 };
 use crate::{
     connect::Controller,
@@ -62,6 +64,9 @@ struct HostResult {
     host: PlannedHost,
     /// Empty if the request was accepted.
     refusal: String,
+    /// The host has no request to withdraw.
+    #[serde(skip_serializing_if = "Not::not")]
+    nothing_open: bool,
 }
 
 /// What of a host has to be as planned for the request to be made.
@@ -212,10 +217,15 @@ impl Plan {
         let said = format!(
             "{}{}",
             if dry_run { "would be " } else { "" },
-            if self.withdraw { "withdrawn if open" } else { "requested" }
+            if self.withdraw { "withdrawn" } else { "requested" }
         );
+        let unaffected = results.iter().filter(|one| one.nothing_open).count();
+        let affected = accepted.len() - unaffected;
         let mut sum =
-            format!("{} {said} for {} of {} hosts, {refused} refused", self.title(), accepted.len(), self.hosts.len());
+            format!("{} {said} for {affected} of {} hosts, {refused} refused", self.title(), self.hosts.len());
+        if unaffected > 0 {
+            sum += &format!(", {unaffected} with nothing open");
+        }
         let counts = serde_json::json!({"accepted": accepted.len(), "refused": refused, "hosts": results});
         if let (Some(file), None) = (file, &broken) {
             let verb = self.verb.unwrap_or("request");
@@ -227,8 +237,14 @@ impl Plan {
                 sum += &format!("\ncarry it out with `sitectl host {verb} --plan {}`", file.display());
             }
         }
-        let row = |HostResult { host, refusal }: &HostResult| {
-            let result = if refusal.is_empty() { said.clone() } else { format!("refused: {refusal}") };
+        let row = |HostResult { host, refusal, nothing_open }: &HostResult| {
+            let result = if *nothing_open {
+                "nothing open".to_owned()
+            } else if refusal.is_empty() {
+                said.clone()
+            } else {
+                format!("refused: {refusal}")
+            };
             [host.name.clone(), host.state.clone(), host.tenant.clone(), result]
         };
         let text = format.answer(&counts, |_| {
@@ -262,7 +278,11 @@ impl Plan {
             let news = if tenths == 0 { String::new() } else { format!("{} % done", tenths * 10) };
             progress.set(&format!("{} of {}: {}", done + 1, self.hosts.len(), host.name), &news);
             if let Some(tried) = trial.get(done).filter(|tried| !tried.refusal.is_empty()) {
-                results.push(HostResult { host: host.clone(), refusal: tried.refusal.clone() });
+                results.push(HostResult { host: host.clone(), refusal: tried.refusal.clone(), nothing_open: false });
+                continue;
+            }
+            if has_nothing_to_withdraw(controller, &self.request_for(host.machine_id.clone())).await {
+                results.push(HostResult { host: host.clone(), refusal: String::new(), nothing_open: true });
                 continue;
             }
             let answer = self.request_one(controller, host, dry_run, condition).await;
@@ -273,7 +293,7 @@ impl Plan {
                 }
                 Err(status) => return (results, Some(controller.failure()(status))),
             };
-            results.push(HostResult { host: host.clone(), refusal });
+            results.push(HostResult { host: host.clone(), refusal, nothing_open: false });
         }
         (results, None)
     }

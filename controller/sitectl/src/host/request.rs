@@ -148,16 +148,14 @@ pub(super) async fn one(
     let said = if request.withdraw { "withdrawn" } else { "requested" };
     let would = if dry_run { "would be " } else { "" };
     let title = verb.map_or(request.kind.clone(), str::to_owned);
-    let is_absent = request.withdraw && is_known_to_be_absent(&mut controller, &request).await;
-    let answer = if is_absent { serde_json::json!({"nothing_open": true}) } else { serde_json::json!({}) };
-    let text = if is_absent {
-        format!(
-            "nothing {would}withdrawn: {} has no open request for {title}, and work that has begun goes on",
-            request.host
-        )
-    } else {
-        format!("{title} {would}{said} for {}", request.host)
-    };
+    if has_nothing_to_withdraw(&mut controller, &request).await {
+        let host = &request.host;
+        return format.answer(&serde_json::json!({"nothing_open": true}), |_| {
+            format!("nothing {would}withdrawn: {host} has no open request for {title}, and work that has begun goes on")
+        });
+    }
+    let answer = serde_json::json!({});
+    let text = format!("{title} {would}{said} for {}", request.host);
     let (name, kind, withdraw) = (request.host.clone(), request.kind.clone(), request.withdraw);
     warn_of_leftovers(&mut controller, &request).await;
     if dry_run {
@@ -201,10 +199,23 @@ pub(super) async fn one(
     format.answer(&answer, |_| format!("{text}{waits}"))
 }
 
-/// Returns true if the host shows no open request of this kind. It has then ended, or was made for another host.
-async fn is_known_to_be_absent(controller: &mut Controller, request: &HostRequest) -> bool {
-    let host = controller.host(&request.host).await.ok().flatten();
-    host.is_some_and(|host| host.requests.iter().all(|open| open.kind != request.kind))
+/// Returns true if this is a valid withdrawal of a request that is not open. It must then not be sent, because it could remove
+/// a request that somebody has made since. After any error, the real call decides.
+pub(super) async fn has_nothing_to_withdraw(controller: &mut Controller, request: &HostRequest) -> bool {
+    if !request.withdraw {
+        return false;
+    }
+    let Ok(Some(host)) = controller.host(&request.host).await else { return false };
+    if host.requests.iter().any(|open| open.kind == request.kind) {
+        return false;
+    }
+    let trial = PlannedRequest {
+        request: Some(request.clone()),
+        state: host.state,
+        instance_id: host.instance_id,
+        dry_run: true,
+    };
+    controller.site.request_host_if(trial).await.is_ok()
 }
 
 /// Fails if the host would refuse the request now. Returns the host, and the request that holds only while it is so.

@@ -73,7 +73,12 @@ async fn a_plan_spares_hosts_that_have_changed_since() {
         ("host request --selector pool=new retry", 3, "no host matches"),
         ("host request --selector pool=old retyr", 1, "did you mean `retry`?"),
         ("host request --selector pool=old retry", 1, "retry requested for 0 of 2 hosts, 2 refused"),
-        ("host request --selector pool=old manual_upgrade_done --withdraw", 0, "withdrawn if open for 2 of 2 hosts"),
+        (
+            "host request --selector pool=old manual_upgrade_done --withdraw",
+            0,
+            "withdrawn for 0 of 2 hosts, 0 refused, 2 with nothing open",
+        ),
+        ("host request --selector pool=old retyr --withdraw", 1, "did you mean `retry`?"),
         ("host request --selector pool=old force_delete --yes", 2, "needs a saved selection"),
         (&format!("host request --selector pool=old force_delete --plan {plan}"), 2, "with --dry-run"),
         (
