@@ -319,7 +319,8 @@ pub(super) async fn reinstall(site: &mut Site, server: &Server) -> Result<()> {
         site.expect_refusal("has lost which disk");
         site.expect_refusal("has not confirmed what this instance's host runs");
         // The site hears nothing of a host whose stop a restore has lost, so its tenant has to start it first.
-        if !site.machines.with(&site.hosts[server.at].bmc, |machine| machine.on) {
+        let was_restored = site.world.recovery.replacements > server.created.replacements;
+        if was_restored && !site.machines.with(&site.hosts[server.at].bmc, |machine| machine.on) {
             site.expect_refusal("does not relay boot requests while it is not reporting");
         }
         return Ok(());
