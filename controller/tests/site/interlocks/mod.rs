@@ -6,6 +6,7 @@ mod conditions;
 mod custody;
 mod database;
 mod declared;
+mod late_calls;
 mod own_quarantine;
 mod periodic_work;
 mod purposes;

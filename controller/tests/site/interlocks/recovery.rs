@@ -11,7 +11,9 @@ use super::{
     database::{accept, restored, restored_and_forced, resume, serving},
     hold, rent, settle,
 };
-use crate::support::{ManagedSite, acknowledgement, allocation, dpu, healthy, host, interface};
+use crate::support::{
+    ManagedSite, acknowledgement, allocation, bare_site, bmc_at, dpu, healthy, host, interface, new_hosts,
+};
 
 /// Returns the report of host `n`'s primary DPU after a rollout that the database does not have.
 async fn after_lost_rollout(site: &ManagedSite, n: usize) -> forge::DpuNetworkStatus {
@@ -166,4 +168,22 @@ async fn later_versions_of_an_instances_network_do_not_hide_a_lost_one() {
     }
     assert!(site.config(&dpu(1, 0)).await.unwrap_err().message().contains("which this site never gave"));
     site.config(&dpu(2, 0)).await.expect("it only runs the backup's version");
+}
+
+#[tokio::test]
+async fn a_paused_site_turns_on_no_host_whose_sensors_it_cannot_read() {
+    let mut hosts = new_hosts(1);
+    hosts[0].bmc = bmc_at("http://127.0.0.1:1");
+    let site = restored(ManagedSite::of_hosts(&hosts, Vec::new()).await).await;
+    let site = site.with_boot_switches(rules::Site { sensors: true, ..bare_site() });
+    let redfish = bmc::Redfish::new(&bmc::RedfishSettings::default()).unwrap();
+    let sensors = app::sensors::SensorQuery::new(&site.app, std::sync::Arc::new(redfish));
+    let operator = app::ops::Caller::new(app::ops::Role::Operator, None);
+    let mut request = site::HostRequest { host: "host-1".into(), kind: "maintenance".into(), ..Default::default() };
+    request.arguments.insert("operation".into(), "power_on".into());
+
+    let refusal = sensors.check_power_on(&operator, &request).await.unwrap_err().to_string();
+    assert!(refusal.contains("could leak, since its sensors") && refusal.contains("--risk-damage"), "{refusal}");
+    request.arguments.insert("risk_damage".into(), "true".into());
+    sensors.check_power_on(&operator, &request).await.unwrap();
 }
