@@ -365,6 +365,7 @@ async fn edit_tenant(
 
 /// Names what keeps a tenant from being deleted, with one entry for each kind that it has.
 fn belongings(site: &SiteCache, name: &str) -> Vec<String> {
+    const MAX_NAMED: usize = 3;
     let hosts = hosts_of(site, &TenantName::new(name));
     let mut tokens = site.api_tokens.all();
     tokens.retain(|token| !token.has_expired(Timestamp::now()));
@@ -381,22 +382,18 @@ fn belongings(site: &SiteCache, name: &str) -> Vec<String> {
     let addresses = site.public_addresses.get(name).into_iter().map(|one| format!("public address `{}`", one.name));
     let mut reservations = site.reservations.all();
     reservations.retain(|one| one.tenant == name && !one.has_ended(Timestamp::now()));
+    let reservations = reservations.iter().map(|one| format!("reservation `{}`", one.name));
     let kinds = [
-        some_of(instances),
-        some_of(addresses),
-        some_of(vpcs),
-        some_of(groups),
-        some_of(partitions),
-        some_of(services),
-        some_of(tokens),
-        some_of(reservations.iter().map(|one| format!("reservation `{}`", one.name))),
+        first_few(instances, MAX_NAMED),
+        first_few(addresses, MAX_NAMED),
+        first_few(vpcs, MAX_NAMED),
+        first_few(groups, MAX_NAMED),
+        first_few(partitions, MAX_NAMED),
+        first_few(services, MAX_NAMED),
+        first_few(tokens, MAX_NAMED),
+        first_few(reservations, MAX_NAMED),
     ];
     kinds.into_iter().flatten().collect()
-}
-
-/// Names the first few things of one kind, and counts the others. Returns `None` if there are none.
-fn some_of(things: impl Iterator<Item = String>) -> Option<String> {
-    first_few(things, 3)
 }
 
 fn describe(tenant: &Tenant) -> String {
