@@ -189,10 +189,6 @@ impl HostPorts {
     /// Puts all ports in doubt if another host's adapter has replaced one of this host's, and no new GUID on a cable shows which.
     /// The link that is down may be another adapter's, while the replaced one has gone to that host with its cable.
     fn doubt_unless_cable_shows_replacement(&mut self, cabling: &Cabling, now: Timestamp) {
-        // A BMC can show a replacement before any link of the starting host is up.
-        if !self.ports.iter().any(|port| port.is_own() && cabling.shows(port)) {
-            return;
-        }
         self.doubt_replaced_adapters(|port| cabling.shows(port) || !port.place.has_stranger());
         for port in self.ports.iter_mut().filter(|port| port.place.is_in_doubt()) {
             port.want(None, now);

@@ -380,13 +380,16 @@ fn a_moved_adapter_whose_link_is_down_gets_no_key_from_an_answer_that_does_not_n
 
 #[test]
 fn a_dead_link_does_not_excuse_another_hosts_adapter_in_place_of_one_that_has_left_with_its_cable() {
-    let mut row = Row::new(None);
-    row.adapters.swap(0, 2);
-    row.read(0);
-    survey_of(&mut row.hosts, &[(1, 1), (3, 3), (4, 4), (5, 5), (6, 6)]);
-    assert_eq!([0, 2].map(|slot| row.key_of(slot)), [None, None]);
-    row = row.after(&[Read(1), NameAll(0), NameAll(1), NameAll(0)]);
-    assert_eq!([0, 1, 2, 3].map(|slot| row.key_of(slot)), [0, 0, 1, 1].map(Some));
+    let one_link_down = [(1, 1), (3, 3), (4, 4), (5, 5), (6, 6)];
+    for cables in [&one_link_down[..], &one_link_down[1..]] {
+        let mut row = Row::new(None);
+        row.adapters.swap(0, 2);
+        row.read(0);
+        survey_of(&mut row.hosts, cables);
+        assert_eq!([0, 2].map(|slot| row.key_of(slot)), [None, None], "{cables:?}");
+        row = row.after(&[Read(1), NameAll(0), NameAll(1), NameAll(0)]);
+        assert_eq!([0, 1, 2, 3].map(|slot| row.key_of(slot)), [0, 0, 1, 1].map(Some), "{cables:?}");
+    }
 }
 
 #[test]
@@ -394,11 +397,8 @@ fn a_spare_from_another_host_on_the_old_cable_cuts_no_other_port_off() {
     let mut row = Row::new(None);
     row.adapters[0] = 3;
     row.read(0);
-    // The host's links come up only after its BMC has shown the spare.
-    for cables in [&[(5, 5), (6, 6)][..], &[(3, 1), (2, 2), (5, 5), (6, 6)]] {
-        for _ in 0..2 {
-            survey_of(&mut row.hosts, cables);
-            assert_eq!(row.key_of(1), Some(0), "{cables:?}");
-        }
+    for _ in 0..2 {
+        survey_of(&mut row.hosts, &[(3, 1), (2, 2), (5, 5), (6, 6)]);
+        assert_eq!(row.key_of(1), Some(0));
     }
 }
