@@ -137,7 +137,8 @@ pub(super) fn trouble_title(trouble: Trouble) -> &'static str {
         Trouble::Error => "Error",
         Trouble::AboveLimit => "Over time limit",
         Trouble::Withheld => "Unallocatable",
-        Trouble::Quarantined => "Quarantined",
+        // The DPUs of some hosts in a group may not have confirmed it.
+        Trouble::Quarantined => "Quarantine ordered",
         Trouble::Alerting => "Alerting",
     }
 }
@@ -146,10 +147,10 @@ pub(super) fn trouble_title(trouble: Trouble) -> &'static str {
 pub(super) fn trouble_badges(host: &HostSummary) -> Markup {
     html! {
         @for trouble in Trouble::all_of(host) {
-            @if trouble == Trouble::Quarantined && !host.quarantine_waits_for.is_empty() {
-                (badge("bad", "Quarantine pending"))
-            } @else {
-                (trouble_badge(trouble))
+            @match trouble {
+                Trouble::Quarantined if host.quarantine_waits_for.is_empty() => (badge(trouble.tone(), "Quarantined")),
+                Trouble::Quarantined => (badge("bad", "Quarantine pending")),
+                _ => (trouble_badge(trouble)),
             }
             " "
         }
