@@ -28,6 +28,7 @@ mod validations;
 mod verbs;
 mod watch;
 mod wipes;
+mod withdrawal;
 
 use std::time::SystemTime;
 

@@ -64,6 +64,7 @@ pub use fields::{check_length, dpu_id, instance_id, machine_id, optional_version
 pub use hosts::health::StoredReport;
 pub use hosts::history::HostDetails;
 pub use hosts::inventory::host_labels;
+pub use hosts::request::{MUST_BE_OPEN, NOTHING_OPEN};
 pub use hosts::steps::PassableStep;
 pub use hosts::work::{WorkDetails, names_segments, reportable_facts};
 pub use instances::installed_system::parts_not_installed;

@@ -31,7 +31,7 @@ pub(crate) use reading::{
 };
 pub use reading::{is_off, is_watched};
 pub(crate) use step::{
-    PowerStep, RulesView, SHUT_DOWN, action_passes_restore, awaits_power, has_begun_power_off, has_come_on,
-    is_kept_off, is_off_unasked, order_passes_restore, own_power_off, why_kept_off,
+    PowerStep, RulesView, SHUT_DOWN, action_passes_restore, awaits_power, has_begun_power_off, has_begun_power_on,
+    has_come_on, is_kept_off, is_off_unasked, order_passes_restore, own_power_off, why_kept_off,
 };
 pub(crate) use wish::{OFF_BY_OPERATOR, OFF_BY_TENANT, Owner, Wish, wanted_off_by, was_found_off};

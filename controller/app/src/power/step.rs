@@ -18,6 +18,7 @@ use super::{
 pub(crate) const SHUT_DOWN: &str = "redfish.shut_down";
 const POWER_OFF: &str = "redfish.power_off";
 const POWER_ON: &str = "redfish.power_on";
+const POWER_CYCLE: &str = "redfish.ac_power_cycle";
 
 /// What the rules' view of a host adds to its record. The answers are costly, so they are asked for only if they matter.
 pub(crate) trait RulesView {
@@ -93,9 +94,7 @@ impl PowerStep {
             _ if order.keeps_stopped(record) && is_held => return Self::Forget(Owner::Operator),
             _ if order.keeps_stopped(record) => return finish(order, "Leaving the host's power to its tenant"),
             MaintenanceOperation::PowerOn => (POWER_ON, Some(PowerRequest::On), "Turning the host on"),
-            MaintenanceOperation::PowerCycle => {
-                ("redfish.ac_power_cycle", Some(PowerRequest::AcCycle), "Power-cycling the host")
-            }
+            MaintenanceOperation::PowerCycle => (POWER_CYCLE, Some(PowerRequest::AcCycle), "Power-cycling the host"),
             MaintenanceOperation::BmcReset => ("redfish.bmc_reset", None, "Resetting the BMC"),
             MaintenanceOperation::None => return finish(order, "Doing nothing"),
         };
@@ -247,6 +246,18 @@ pub(crate) fn has_begun_power_off(record: &HostRecord) -> bool {
     let Some(order) = Order::of(record).filter(Order::turns_off) else { return false };
     let mut since = record.actions.iter().filter(|line| line.intended_at >= order.request.at);
     since.any(|line| [SHUT_DOWN, POWER_OFF].contains(&line.name.as_str()) && line.status != ActionStatus::Failed)
+}
+
+/// True if the open order's command is on its way to the BMC of a tenant's host, or has arrived. The order then ends at once,
+/// unlike one that the rules carry out on a free host, which an operator has to be able to take back.
+pub(crate) fn has_begun_power_on(record: &HostRecord) -> bool {
+    let Some(order) = Order::of(record).filter(Order::turns_on) else { return false };
+    let mut since = record.actions.iter().filter(|line| line.intended_at >= order.request.at);
+    record.instance.is_some()
+        && since.any(|line| {
+            [POWER_ON, POWER_CYCLE].contains(&line.name.as_str())
+                && matches!(line.status, ActionStatus::Intended | ActionStatus::Done)
+        })
 }
 
 /// True if the host has gone off, and nobody has asked for that. A system that follows a shutdown does not count.

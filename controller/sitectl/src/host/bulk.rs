@@ -14,7 +14,7 @@ use tonic::Code;
 use super::{
     harm::{harm, rented},
     leftovers::warn_of_leftovers,
-    request::has_nothing_to_withdraw,
+    withdrawal::{only_if_open, says_nothing_is_open},
 };
 use crate::{
     connect::Controller,
@@ -281,19 +281,17 @@ impl Plan {
                 results.push(HostResult { host: host.clone(), refusal: tried.refusal.clone(), nothing_open: false });
                 continue;
             }
-            if has_nothing_to_withdraw(controller, &self.request_for(host.machine_id.clone())).await {
-                results.push(HostResult { host: host.clone(), refusal: String::new(), nothing_open: true });
-                continue;
-            }
             let answer = self.request_one(controller, host, dry_run, condition).await;
+            let nothing_open = answer.as_ref().is_err_and(says_nothing_is_open);
             let refusal = match answer {
                 Ok(()) => String::new(),
+                Err(_) if nothing_open => String::new(),
                 Err(status) if matches!(status.code(), Code::FailedPrecondition | Code::NotFound) => {
                     status.message().to_owned()
                 }
                 Err(status) => return (results, Some(controller.failure()(status))),
             };
-            results.push(HostResult { host: host.clone(), refusal, nothing_open: false });
+            results.push(HostResult { host: host.clone(), refusal, nothing_open });
         }
         (results, None)
     }
@@ -305,7 +303,7 @@ impl Plan {
         dry_run: bool,
         condition: Condition,
     ) -> tonic::Result<()> {
-        let request = self.request_for(host.machine_id.clone());
+        let request = only_if_open(self.request_for(host.machine_id.clone()));
         let state = match condition {
             Condition::None if !dry_run => return controller.site.request_host(request).await.map(drop),
             Condition::StateAndInstance => host.state.clone(),

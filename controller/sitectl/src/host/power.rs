@@ -142,14 +142,12 @@ impl RebootArgs {
 
 impl Options {
     async fn withdraw(&self, host: String, mut controller: Controller, format: Format) -> Result<String, Failure> {
-        let text = format!("no power operation is requested for {host} any more");
         let request = HostRequest { host, kind: KIND.to_owned(), withdraw: true, ..Default::default() };
         if let Some(selector) = self.several.selector() {
             let plan = Plan::select(&mut controller, selector, request).await?.for_verb("power");
             return plan.carry_out(&mut controller, self.consent, format).await;
         }
-        controller.site.request_host(request).await.map_err(controller.failure())?;
-        format.answer(&serde_json::json!({}), |_| text)
+        super::withdrawal::withdraw(request, "power", false, controller, format).await
     }
 
     /// `name` is empty if the options select the hosts.

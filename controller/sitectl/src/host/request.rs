@@ -10,6 +10,7 @@ use super::{
     completion::until_done,
     harm::{harm, rented},
     leftovers::warn_of_leftovers,
+    withdrawal,
 };
 use crate::{
     arguments::pair,
@@ -145,18 +146,15 @@ pub(super) async fn one(
     format: Format,
 ) -> Result<String, Failure> {
     let Manner { verb, dry_run, consent, wait, refuses_rented } = manner;
-    let said = if request.withdraw { "withdrawn" } else { "requested" };
-    let would = if dry_run { "would be " } else { "" };
     let title = verb.map_or(request.kind.clone(), str::to_owned);
-    if has_nothing_to_withdraw(&mut controller, &request).await {
-        let host = &request.host;
-        return format.answer(&serde_json::json!({"nothing_open": true}), |_| {
-            format!("nothing {would}withdrawn: {host} has no open request for {title}, and work that has begun goes on")
-        });
+    if request.withdraw {
+        return withdrawal::withdraw(request, &title, dry_run, controller, format).await;
     }
+    let would = if dry_run { "would be " } else { "" };
     let answer = serde_json::json!({});
-    let text = format!("{title} {would}{said} for {}", request.host);
-    let (name, kind, withdraw) = (request.host.clone(), request.kind.clone(), request.withdraw);
+    let text = format!("{title} {would}requested for {}", request.host);
+    let name = request.host.clone();
+    let kind = request.kind.clone();
     warn_of_leftovers(&mut controller, &request).await;
     if dry_run {
         try_out(&mut controller, request, refuses_rented).await?;
@@ -191,31 +189,11 @@ pub(super) async fn one(
     }
     // The host may be gone already, and the request is made in any case.
     let host = controller.host(&name).await.ok().flatten();
-    let delayed =
-        host.filter(|host| !withdraw && (!host.instance_id.is_empty() || !is_in_state_for(host, Purpose::Free)));
+    let delayed = host.filter(|host| !host.instance_id.is_empty() || !is_in_state_for(host, Purpose::Free));
     let pending = delayed.and_then(|host| host.requests.into_iter().find(|request| request.kind == kind));
     let waits = pending.map(|pending| pending.waits_for).filter(|what| !what.is_empty());
     let waits = waits.map(|what| format!("\nit waits for {what}")).unwrap_or_default();
     format.answer(&answer, |_| format!("{text}{waits}"))
-}
-
-/// Returns true if this is a valid withdrawal of a request that is not open. It must then not be sent, because it could remove
-/// a request that somebody has made since. After any error, the real call decides.
-pub(super) async fn has_nothing_to_withdraw(controller: &mut Controller, request: &HostRequest) -> bool {
-    if !request.withdraw {
-        return false;
-    }
-    let Ok(Some(host)) = controller.host(&request.host).await else { return false };
-    if host.requests.iter().any(|open| open.kind == request.kind) {
-        return false;
-    }
-    let trial = PlannedRequest {
-        request: Some(request.clone()),
-        state: host.state,
-        instance_id: host.instance_id,
-        dry_run: true,
-    };
-    controller.site.request_host_if(trial).await.is_ok()
 }
 
 /// Fails if the host would refuse the request now. Returns the host, and the request that holds only while it is so.

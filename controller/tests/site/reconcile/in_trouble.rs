@@ -128,3 +128,20 @@ async fn only_an_open_request_is_said_to_be_withdrawn() {
     ])
     .await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_tenants_power_cycle_is_withdrawn_only_before_the_bmc_has_it() {
+    let desk = rented().await;
+    let cycle = ("host power host-1 cycle --force --no-wait", 0, "");
+    let withdrawal = "host power host-1 --withdraw";
+    desk.expect(&[cycle, (withdrawal, 0, "power withdrawn for host-1"), (withdrawal, 0, "nothing withdrawn"), cycle])
+        .await;
+
+    let bmc = desk.controller.bmc(1);
+    bmc.set_faults(|faults| faults.holds_resets = true);
+    let running = desk.controller.reconcile_patiently();
+    desk.controller.until_intended(1, "redfish.ac_power_cycle").await;
+    desk.expect(&[(withdrawal, 1, "has got its command")]).await;
+    bmc.set_faults(|faults| faults.holds_resets = false);
+    running.stop().await;
+}

@@ -69,6 +69,9 @@ pub(super) fn withdrawal_refusal(record: &HostRecord, is_in_bulk: bool) -> Optio
     if power::has_begun_power_off(record) {
         return Some("has got its command, and goes off in any case: turn it on once it is off");
     }
+    if power::has_begun_power_on(record) {
+        return Some("has got its command, which cannot be taken back");
+    }
     let is_own_power_off = Order::of(record).is_some_and(|open| open.turns_off() && !open.is_in_bulk());
     (is_in_bulk && is_own_power_off).then_some("is being turned off on its own: withdraw that by its name")
 }

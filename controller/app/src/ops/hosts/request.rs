@@ -20,6 +20,11 @@ use crate::{
     },
 };
 
+/// With this argument, a withdrawal is refused if the host has no such request. Without it, that is no error.
+pub const MUST_BE_OPEN: &str = "must_be_open";
+/// That refusal ends with these words.
+pub const NOTHING_OPEN: &str = "has no such request open";
+
 impl Operations {
     /// Stores or withdraws a request. With a `plan`, only if the host is still as that says.
     pub async fn request_host(
@@ -58,6 +63,8 @@ impl Operations {
             }
             if record.request(wanted.kind).is_some() {
                 tx.remove_request(&host.id, wanted.kind).await?;
+            } else if arguments.get(MUST_BE_OPEN).is_some_and(|value| value == "true") {
+                return Err(OpError::FailedPrecondition(format!("{} {NOTHING_OPEN}", host.name)));
             }
         } else {
             let at = record.time_for_request(Timestamp::now());
