@@ -17,7 +17,7 @@ impl Trouble {
             Self::Error => "with errors",
             Self::AboveLimit => "over time limit",
             Self::Withheld => "unallocatable",
-            Self::Quarantined => "quarantined",
+            Self::Quarantined => "set to quarantine",
             Self::Alerting => "alerting",
         }
     }
