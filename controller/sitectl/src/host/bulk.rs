@@ -226,7 +226,10 @@ impl Plan {
         if unaffected > 0 {
             sum += &format!(", {unaffected} with nothing open");
         }
-        let counts = serde_json::json!({"accepted": accepted.len(), "refused": refused, "hosts": results});
+        let mut counts = serde_json::json!({"accepted": accepted.len(), "refused": refused, "hosts": results});
+        if self.withdraw {
+            counts["withdrawn"] = affected.into();
+        }
         if let (Some(file), None) = (file, &broken) {
             let verb = self.verb.unwrap_or("request");
             let is_empty = accepted.is_empty();

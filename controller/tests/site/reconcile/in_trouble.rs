@@ -125,6 +125,7 @@ async fn only_an_open_request_is_said_to_be_withdrawn() {
         ("host request host-1 host_reprovision", 0, "requested"),
         ("host request --selector name=host-1 host_reprovision --withdraw", 0, "withdrawn for 1 of 1 hosts"),
         ("host request --selector name=host-1 host_reprovision --withdraw -o json", 0, "nothing_open"),
+        ("host request --selector name=host-1 host_reprovision --withdraw -o json", 0, "\"withdrawn\": 0"),
     ])
     .await;
 }
