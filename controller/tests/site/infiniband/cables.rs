@@ -558,3 +558,19 @@ async fn lost_parts_withhold_a_host_until_they_are_replaced_or_accepted() {
     site.forge.discover_machine(Request::new(report)).await.unwrap();
     assert_eq!(site.withheld(3).await, "");
 }
+
+#[tokio::test]
+async fn an_answer_names_the_other_host_whose_bmc_still_shows_the_adapter() {
+    for (shown_by_second, is_warned) in [(["C", "D"], true), (["A", "D"], false)] {
+        let database = Database::sqlite();
+        let (mut site, _) = Fabric::cabled(&database).await;
+        for (first, second) in [(["A", "B"], ["C", "D"]), (["C", "B"], shown_by_second)] {
+            site.show_serials(1, first).await;
+            site.show_serials(2, second).await;
+            site.round().await;
+        }
+        let said = site.accept(1, "cables", false).await.unwrap().accepted.concat();
+        assert!(!said.is_empty());
+        assert_eq!(said.contains("the BMC of host-2 shows the adapter C too"), is_warned, "{said}");
+    }
+}

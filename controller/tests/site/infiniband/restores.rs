@@ -27,7 +27,7 @@ impl Fabric {
     }
 
     /// Stores that the BMC of host `n` has shown these serial numbers of its two adapters.
-    async fn show_serials(&self, n: usize, serials: [&str; 2]) {
+    pub(super) async fn show_serials(&self, n: usize, serials: [&str; 2]) {
         let mut ports = HostPorts::of(&self.store.read().await.unwrap().host_record(&host(n)).await.unwrap());
         ports.take_serials(&serials.map(|serial| Some(serial.to_owned())));
         self.write(async |tx| tx.put_finding(&host(n), &ports.finding(Timestamp::now())).await.unwrap()).await;

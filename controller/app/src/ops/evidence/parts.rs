@@ -15,7 +15,7 @@ use crate::{
         caller::{Caller, Permission},
         context::Operations,
         error::OpError,
-        infiniband::{Word, accept_ports},
+        infiniband::{Word, accept_ports, shared_serials},
         names::stored_host,
     },
 };
@@ -34,6 +34,7 @@ impl Operations {
         let host = stored_host(&mut tx, &request.host).await?;
         let record = tx.host_record(&host.id).await?;
         let mut accepted = accept_ports(&mut tx, &record, &word).await?;
+        let answers_mix_up = !accepted.is_empty() && HostPorts::of(&record).mix_up().is_some();
 
         let record = tx.host_record(&host.id).await?;
         let mut missing = facts::missing_parts(&record);
@@ -47,6 +48,9 @@ impl Operations {
         } else {
             tx.describe(format!("accepted the parts of {}: {}", host.name, accepted.join("; ")));
             tx.commit().await?;
+        }
+        if answers_mix_up {
+            accepted.extend(shared_serials(&record, &self.store.cached().await?.all()));
         }
         Ok(site::AcceptedParts { accepted, missing })
     }

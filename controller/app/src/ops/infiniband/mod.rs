@@ -6,6 +6,7 @@ mod inventory;
 mod partitions;
 mod reach;
 mod repair;
+mod shared_serials;
 mod unnamed;
 mod word;
 
@@ -13,4 +14,5 @@ pub(super) use interfaces::{has_ports_for, interface_status, link_trouble};
 pub(super) use inventory::{change_ports, parse_ports, store_ports};
 pub(super) use partitions::asks_for;
 pub(super) use repair::accept_ports;
+pub(super) use shared_serials::shared_serials;
 pub(super) use word::Word;
