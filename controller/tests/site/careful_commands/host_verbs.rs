@@ -71,7 +71,7 @@ async fn harmful_verbs_name_the_site_and_keep_their_guards() {
         (&format!("host delete --plan {plan} --yes"), 1, "has an instance of acme"),
         (&format!("host delete --plan {plan} --force"), 2, "agree with --yes"),
         ("host reboot host-2 --no-wait", 0, "power_cycle requested"),
-        ("host power host-2 --withdraw", 0, "any more"),
+        ("host power host-2 --withdraw", 0, "power withdrawn for host-2"),
     ])
     .await;
     let site = format!("(site at {})", desk.url);
