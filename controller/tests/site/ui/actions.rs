@@ -200,7 +200,8 @@ async fn an_operator_passes_the_step_at_which_a_host_waits() {
     eventually("the host to wait at the step", is_offered).await;
     let form = site.open("pass_step&step=approval").await;
     site.send(format!("{form}&reason=paid"), 200, "host-1 has passed").await;
-    assert_eq!((site.acts("paid").await.len(), is_offered().await), (1, false));
+    assert_eq!(site.acts("paid").await.len(), 1);
+    eventually("the host to leave the step", async || !is_offered().await).await;
     site.site.daemon.stop().await;
 }
 
