@@ -6,7 +6,7 @@ use fleet::{DatabaseTrust, Dpu, Outcome, OutcomeKind, Transition, infiniband::Ho
 use proto::{MachineId, site};
 use types::Timestamp;
 
-use super::{fencing::unfence, holdings::differs_only_by_rollouts, survey::start_of_cleaning};
+use super::{fencing::unfence, holdings::differs_only_by_rollouts, survey::fresh_start};
 use crate::{
     act::MAX_LEASE_SECONDS,
     infiniband::LackingKeys,
@@ -66,7 +66,7 @@ impl Operations {
             self.doubt(caller, &survey.silent_hosts, since).await?;
             self.hold_lost_hand_overs(caller, &survey.lost_hand_overs).await?;
             self.doubt_ports(caller, &survey.lacking_keys).await?;
-            self.begin_cleanings_again(caller, &survey.cleanings).await?;
+            self.begin_work_again(caller, &survey.fresh_starts).await?;
             self.await_lost_leases(caller, &survey.served_hosts, since).await?;
             for some in survey.unconfirmed_ids.chunks(DOUBTS_PER_COMMIT) {
                 self.store.suspect_holdings(some).await?;
@@ -152,22 +152,26 @@ impl Operations {
         Ok(())
     }
 
-    /// Takes hosts back to the start of their cleaning. The move changes no machine, and the interlock `database` holds all
-    /// that follows until their DPUs have shown that no tenant has come since.
-    async fn begin_cleanings_again(&self, caller: &Caller, hosts: &[MachineId]) -> Result<(), OpError> {
+    /// Takes hosts back to the start of their cleaning or proof. The move changes no machine, and the interlock `database`
+    /// holds all that follows until their DPUs have shown that no tenant has come since.
+    async fn begin_work_again(&self, caller: &Caller, hosts: &[MachineId]) -> Result<(), OpError> {
         for some in hosts.chunks(DOUBTS_PER_COMMIT) {
             let mut tx = self.begin_step(caller).await?;
             for host in some {
                 let record = tx.host_record(host).await?;
                 let rules = self.queries.rules().of(&record);
-                let Some(start) = start_of_cleaning(&record, &rules) else { continue };
+                let Some((start, reason)) = fresh_start(&record, &self.queries) else { continue };
                 let now = Timestamp::now();
-                let reason = "the backup has it in the middle of its cleaning, which begins again".to_owned();
                 let transition = Transition {
-                    to: start.clone(),
+                    to: start,
                     counters: lasting_counters(&record.life, &rules),
                     notes: record.life.notes.clone(),
-                    outcome: Outcome { kind: OutcomeKind::Go, reason, at: now, ..Outcome::default() },
+                    outcome: Outcome {
+                        kind: OutcomeKind::Go,
+                        reason: reason.to_owned(),
+                        at: now,
+                        ..Outcome::default()
+                    },
                     pack_hash: rules.hash().to_owned(),
                     ..Transition::default()
                 };

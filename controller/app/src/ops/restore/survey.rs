@@ -16,6 +16,7 @@ use crate::{
     interlocks::{Served, has_instance_ended, has_reported_since, is_instance_gone, lost_hand_over, lost_instance},
     ops::context::Operations,
     power,
+    rule_packs::RuleQueries,
 };
 
 /// Says why a DPU has not confirmed a restored database.
@@ -55,8 +56,8 @@ pub(super) struct Survey {
     pub(super) silent_hosts: Vec<MachineId>,
     /// The backup has these hosts on their way to their tenants.
     pub(super) lost_hand_overs: Vec<MachineId>,
-    /// The backup has these hosts in the middle of their cleaning.
-    pub(super) cleanings: Vec<MachineId>,
+    /// The backup has these hosts in the middle of work that begins again.
+    pub(super) fresh_starts: Vec<MachineId>,
     /// A service may have taken an order for these free hosts since the backup, which would harm a tenant.
     pub(super) served_hosts: Vec<MachineId>,
     pub(super) lacking_keys: LackingKeys,
@@ -164,8 +165,8 @@ impl Operations {
         if record.instance.is_none() && has_harmful_orders(&rules) {
             survey.served_hosts.push(host.id.clone());
         }
-        if start_of_cleaning(record, &rules).is_some() {
-            survey.cleanings.push(host.id.clone());
+        if fresh_start(record, &self.queries).is_some() {
+            survey.fresh_starts.push(host.id.clone());
         } else if is_at_work(record, &rules) {
             survey.next_steps.push(format!(
                 "the backup has {0} in {1}, which may be over. If the host sticks there, run `sitectl host reset {0}`",
@@ -335,12 +336,24 @@ fn instance_steps(record: &HostRecord, rules: &RuleSet) -> Vec<String> {
     steps
 }
 
-/// Returns the state in which a host without a tenant begins its cleaning, if it is past that. Since the backup, its BMC may
-/// have been locked again, and the jobs that it waits for may be gone.
-pub(super) fn start_of_cleaning<'r>(record: &HostRecord, rules: &'r RuleSet) -> Option<&'r StatePath> {
+/// Returns the state in which a host without a tenant begins the work again that the backup has it in, and the reason.
+pub(super) fn fresh_start(record: &HostRecord, queries: &RuleQueries) -> Option<(StatePath, &'static str)> {
+    if record.instance.is_some() {
+        return None;
+    }
+    let rules = queries.rules().of(record);
     let state = &record.life.state;
-    let is_cleaning = record.instance.is_none() && rules.is_for(Purpose::PhaseCleaning, state);
-    rules.first_state_for(Purpose::PhaseCleaning).filter(|start| is_cleaning && *start != state)
+    // Since the backup, its BMC may have been locked again, and the jobs that it waits for may be gone.
+    if rules.is_for(Purpose::PhaseCleaning, state) {
+        let start = rules.first_state_for(Purpose::PhaseCleaning).filter(|start| *start != state)?;
+        return Some((start.clone(), "the backup has it in the middle of its cleaning, which begins again"));
+    }
+    // The measurements of its boot may be lost, and the rules restart a host for its proof only once in a state.
+    let is_idle = rules.is_for(Purpose::Free, state) && record.life.failure.is_none();
+    if is_idle && queries.snapshot(record, Timestamp::now()).updates.unproven {
+        return Some((state.clone(), "the backup has it before the proof of its firmware, which begins again"));
+    }
+    None
 }
 
 /// True if the backup has a host without a tenant in other work that changes its machine. Writing firmware twice can damage
