@@ -242,6 +242,13 @@ impl Process {
         }
     }
 
+    /// Does what SIGHUP does to an agent between two passes.
+    pub(crate) fn reload(&mut self) {
+        if let Stage::Idle(agent) = &mut self.stage {
+            agent.retry_now();
+        }
+    }
+
     pub(crate) fn kill(&mut self) {
         self.stage = Stage::Dead;
         self.trial = None;

@@ -80,6 +80,9 @@ impl Topic for Rollouts {
             "BgpPeeringTor" | "NetworkConfig" | "UnexpectedBgpPeer" => {
                 troubles::repair(site, at);
                 orders::plan_correction(site);
+                if alert == "NetworkConfig" {
+                    troubles::reload_agents(site, at);
+                }
             }
             "BgpPeeringRouteServer" => {
                 site.world.rollouts.maintenance_until = Duration::ZERO;

@@ -79,6 +79,16 @@ pub(super) fn repair(site: &mut Site, at: usize) {
     }
 }
 
+/// Ends the pause that the agents of a host make after a failed trial, unless the change itself is to blame.
+pub(super) fn reload_agents(site: &mut Site, at: usize) {
+    if site.world.rollouts.has_harmful_change() {
+        return;
+    }
+    for dpu in site.dpus.iter_mut().filter(|dpu| dpu.host == at) {
+        dpu.agent.reload();
+    }
+}
+
 /// A build that reaches no controller has to give way without anybody's help.
 pub(super) fn judge_builds(site: &Site) {
     for dpu in &site.dpus {
