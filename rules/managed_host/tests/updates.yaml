@@ -42,3 +42,9 @@ cases:
   - name: one that does not come up is restarted
     facts: { updates.unproven: true, state.elapsed: 1200 }
     expect: { wait: to prove its new firmware, does: [redfish.force_restart] }
+  - name: one that has come up is not
+    facts: &came_up { updates.unproven: true, state.elapsed: 1200, host.rebooted_since_state_change: true }
+    expect: { wait: Nothing is requested, does: [] }
+  - name: unless the measurements of its boot are missing
+    facts: { <<: *came_up, site.measured_boot: true, site.attestation: true, attestation.redo: false }
+    expect: { wait: to prove its new firmware, does: [redfish.force_restart] }
