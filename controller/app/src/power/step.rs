@@ -244,20 +244,21 @@ pub(crate) fn own_power_off(record: &HostRecord) -> Option<Wish> {
 /// True if the BMC may have got a command of the open power-off, so that the host goes off in any case.
 pub(crate) fn has_begun_power_off(record: &HostRecord) -> bool {
     let Some(order) = Order::of(record).filter(Order::turns_off) else { return false };
-    let mut since = record.actions.iter().filter(|line| line.intended_at >= order.request.at);
-    since.any(|line| [SHUT_DOWN, POWER_OFF].contains(&line.name.as_str()) && line.status != ActionStatus::Failed)
+    statuses_since(&order, record, [SHUT_DOWN, POWER_OFF]).any(|status| status != ActionStatus::Failed)
 }
 
 /// True if the open order's command is on its way to the BMC of a tenant's host, or has arrived. The order then ends at once,
 /// unlike one that the rules carry out on a free host, which an operator has to be able to take back.
 pub(crate) fn has_begun_power_on(record: &HostRecord) -> bool {
     let Some(order) = Order::of(record).filter(Order::turns_on) else { return false };
-    let mut since = record.actions.iter().filter(|line| line.intended_at >= order.request.at);
-    record.instance.is_some()
-        && since.any(|line| {
-            [POWER_ON, POWER_CYCLE].contains(&line.name.as_str())
-                && matches!(line.status, ActionStatus::Intended | ActionStatus::Done)
-        })
+    let mut statuses = statuses_since(&order, record, [POWER_ON, POWER_CYCLE]);
+    record.instance.is_some() && statuses.any(|status| matches!(status, ActionStatus::Intended | ActionStatus::Done))
+}
+
+/// Returns the status of each journal line that one of these commands has got since the order was given.
+fn statuses_since(order: &Order, record: &HostRecord, commands: [&str; 2]) -> impl Iterator<Item = ActionStatus> {
+    let since = record.actions.iter().filter(|line| line.intended_at >= order.request.at);
+    since.filter(move |line| commands.contains(&line.name.as_str())).map(|line| line.status)
 }
 
 /// True if the host has gone off, and nobody has asked for that. A system that follows a shutdown does not count.
