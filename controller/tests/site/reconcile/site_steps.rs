@@ -488,3 +488,17 @@ async fn a_reserved_host_is_refused_to_another_tenant_whatever_the_rules_offer()
     label(&site, "reserved", TENANT).await;
     site.create_instance(1, &vpc).await;
 }
+
+#[tokio::test]
+async fn a_pack_that_ignores_the_label_reserved_gives_the_host_away_with_a_warning() {
+    testbed::record_log();
+    let mut files = read_pack_dir(&crate::support::shipped_pack()).unwrap();
+    files.retain(|file| !file.path.starts_with("tests/") && !file.path.starts_with("never_"));
+    for file in &mut files {
+        file.text = file.text.replace("enforces_reservations();", "").replace("reserved_for != \"\"", "rack == \"z\"");
+    }
+    let site = site_with(files).await;
+    label(&site, "reserved", "globex").await;
+    site.create_instance(1, &site.create_vpc().await).await;
+    assert!(testbed::recorded_log().contains("names another tenant, but the rules lack `enforces_reservations()`"));
+}

@@ -134,15 +134,22 @@ async fn an_address_goes_to_another_tenant_only_after_its_end_is_confirmed(datab
     assert_eq!(acme.get("servers/web-1").await["public_addresses"], json!([ADDRESS]));
     let critical = ["PreventAllocations", "PreventHostStateChanges"];
     let long_ago = Some(types::Timestamp::from_micros(1_000_000).into());
-    for (fault, state) in [
-        (alert("BgpPeeringTor", "p0_if", &["PreventAllocations"]), "attached"),
-        (alert("BgpPeeringTor", "p1_if", &critical), "pending"),
-        (HealthProbeAlert { in_alert_since: long_ago, ..alert("HostPort", "pf0", &critical) }, "failed"),
+    for (fault, state, words) in [
+        (alert("BgpPeeringTor", "p0_if", &["PreventAllocations"]), "attached", ""),
+        (alert("BgpPeeringTor", "p1_if", &critical), "pending", "may stop its traffic"),
+        (
+            HealthProbeAlert { in_alert_since: long_ago, ..alert("HostPort", "pf0", &critical) },
+            "failed",
+            "for some time: ask an operator",
+        ),
     ] {
         let mut status = PublicSite::status(&dpu(FIRST, 0), &site.config(&dpu(FIRST, 0)).await, true);
         status.dpu_health.as_mut().unwrap().alerts = vec![fault];
         site.forge.clone().record_dpu_network_status(status).await.unwrap();
-        assert_eq!(site.state().await, state);
+        let front = acme.get("public-addresses/front").await;
+        let details = front["details"].as_str().unwrap_or_default();
+        assert_eq!(front["state"], state);
+        assert!(details.ends_with(words) && details.is_empty() == words.is_empty(), "{front}");
     }
     site.confirm(FIRST).await;
 

@@ -201,6 +201,7 @@ async fn an_operator_passes_the_step_at_which_a_host_waits() {
     let form = site.open("pass_step&step=approval").await;
     site.send(format!("{form}&reason=paid"), 200, "host-1 has passed").await;
     assert_eq!(site.acts("paid").await.len(), 1);
+    // The evaluation that ends the step writes its journal line before its counter, and in between the step still waits.
     eventually("the host to leave the step", async || !is_offered().await).await;
     site.site.daemon.stop().await;
 }
