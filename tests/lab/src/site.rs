@@ -96,8 +96,6 @@ impl Product {
     pub(crate) fn cut_power(&mut self, dpu: Dpu) -> Result<()> {
         self.agent_of(dpu)?.kill();
         self.powerless = Some(dpu.name);
-        // All nodes share a kernel, whose id of the boot stays. Without its record, the agent takes it for a new one.
-        fs::remove_file(directory(dpu.name).join("agent/applied/boot"))?;
         fs::remove_file(directory(dpu.name).join("agent/status.json"))?;
         Hbn(dpu).lose_power()
     }

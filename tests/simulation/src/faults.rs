@@ -109,7 +109,7 @@ impl Site {
         let dpu = &mut self.dpus[at];
         dpu.next_pass = dpu.next_pass.max(up);
         dpu.booted_at = up;
-        dpu.agent.boot();
+        dpu.agent.kill();
         dpu.subscription = None;
         dpu.hbn.restart(forgets);
         dpu.hbn.has_forgotten = false;

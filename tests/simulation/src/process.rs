@@ -256,12 +256,6 @@ impl Process {
         self.upgrade_calls.try_iter().for_each(drop);
     }
 
-    /// The DPU boots. The id of this machine's boot stays the same, so the agent's record of it goes instead.
-    pub(crate) fn boot(&mut self) {
-        self.kill();
-        let _ = fs::remove_file(self.settings.state_dir.join("applied/boot"));
-    }
-
     /// The DPU gets another image.
     pub(crate) fn erase(&mut self) {
         self.kill();
