@@ -38,6 +38,9 @@ fn main() -> Result<(), Box<dyn Error>> {
         .compile_well_known_types(false)
         // JSON with the names of the .proto files, for support files and fixtures.
         .message_attribute(".", "#[derive(serde::Serialize, serde::Deserialize)] #[serde(default)]")
+        // Releases have these traits, which prost no longer derives once a message has a list of messages.
+        .message_attribute(".hardware.WipeOrder", "#[derive(Eq, Hash)]")
+        .message_attribute(".forge.ForgeAgentControlResponse.Reset", "#[derive(Eq, Hash)]")
         .enum_attribute(".", "#[derive(serde::Serialize, serde::Deserialize)] #[serde(rename_all = \"snake_case\")]")
         .field_attribute("forge.NetworkSecurityGroupRuleAttributes.source_net", "#[serde(flatten)]")
         .field_attribute("forge.NetworkSecurityGroupRuleAttributes.destination_net", "#[serde(flatten)]")
