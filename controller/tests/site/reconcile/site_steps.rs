@@ -473,10 +473,16 @@ async fn all_examples_are_short_and_apply_together() {
     assert_waits(&site, "step `approval`").await;
 }
 
-#[tokio::test]
-async fn a_reserved_host_is_refused_to_another_tenant_whatever_the_rules_offer() {
+/// Returns the shipped pack without the tests and invariants that would refuse a harmful edit.
+fn unchecked_shipped_pack() -> Vec<PackFile> {
     let mut files = read_pack_dir(&crate::support::shipped_pack()).unwrap();
     files.retain(|file| !file.path.starts_with("tests/") && !file.path.starts_with("never_"));
+    files
+}
+
+#[tokio::test]
+async fn a_reserved_host_is_refused_to_another_tenant_whatever_the_rules_offer() {
+    let mut files = unchecked_shipped_pack();
     let offer = r#"any_state("offer").within("Ready").go("Assigned/WaitingForNetworkSegmentToBeReady")
         .when(|h| h.instance.present && !h.instance.deletion_requested && !h.host.cleaning_due && h.failure.cause == "");"#;
     files.push(PackFile { path: "a.rhai".into(), text: offer.into() });
@@ -492,8 +498,7 @@ async fn a_reserved_host_is_refused_to_another_tenant_whatever_the_rules_offer()
 #[tokio::test]
 async fn a_pack_that_ignores_the_label_reserved_gives_the_host_away_with_a_warning() {
     testbed::record_log();
-    let mut files = read_pack_dir(&crate::support::shipped_pack()).unwrap();
-    files.retain(|file| !file.path.starts_with("tests/") && !file.path.starts_with("never_"));
+    let mut files = unchecked_shipped_pack();
     for file in &mut files {
         file.text = file.text.replace("enforces_reservations();", "").replace("reserved_for != \"\"", "rack == \"z\"");
     }
