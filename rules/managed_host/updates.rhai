@@ -21,12 +21,7 @@ steps("automatic_updates")
         .does("redfish.force_restart");
 
 fn proof_needs_restart(h) {
-    h.updates.restart_due || h.updates.unproven && !boot_is_reported(h) && h.state.elapsed >= timeout("image_boot_wait")
-}
-
-// Where measured boot is enforced, a boot without its measurements proves nothing, and only another boot brings them.
-fn boot_is_reported(h) {
-    h.host.rebooted_since_state_change && (h.attestation.reported || image_is_trusted(h))
+    h.updates.restart_due || h.updates.awaits_boot && h.state.elapsed >= timeout("image_boot_wait")
 }
 
 fn may_restart_for_proof(h) {

@@ -37,14 +37,14 @@ cases:
     facts: { updates.unproven: true, updates.restart_due: true, bmc.last_power_request: "off" }
     expect: { wait: The host is off, does: [] }
   - name: a host that boots with new firmware is left alone
-    facts: { updates.unproven: true, state.elapsed: 1199 }
-    expect: { wait: Nothing is requested, does: [] }
+    facts: { updates.unproven: true, updates.awaits_boot: true, state.elapsed: 1199 }
+    expect: { wait: Waiting for a boot with the new firmware, does: [] }
   - name: one that does not come up is restarted
-    facts: { updates.unproven: true, state.elapsed: 1200 }
+    facts: &late { updates.unproven: true, updates.awaits_boot: true, state.elapsed: 1200 }
+    expect: { wait: to prove its new firmware, does: [redfish.force_restart] }
+  - name: so is one whose boot does not count
+    facts: { <<: *late, host.rebooted_since_state_change: true }
     expect: { wait: to prove its new firmware, does: [redfish.force_restart] }
   - name: one that has come up is not
-    facts: &came_up { updates.unproven: true, state.elapsed: 1200, host.rebooted_since_state_change: true }
-    expect: { wait: Nothing is requested, does: [] }
-  - name: unless the measurements of its boot are missing
-    facts: { <<: *came_up, site.measured_boot: true, site.attestation: true, attestation.redo: false }
-    expect: { wait: to prove its new firmware, does: [redfish.force_restart] }
+    facts: { updates.unproven: true, state.elapsed: 1200 }
+    expect: { wait: Waiting for the proof of the new firmware, does: [] }

@@ -20,7 +20,8 @@ pub(super) fn updates(record: &HostRecord, site: &rules::Site) -> rules::Updates
     let is_own = |kind| record.request(kind).is_some_and(|request| request.argument(Request::AUTOMATIC).is_some());
     // What a tenant is offered is not for the rules to begin.
     let may_begin = |kind| record.instance.is_none() && standing.offers(record, kind);
-    let awaits_boot = site.firmware_check && reboot::is_awaited(record, site);
+    let awaits_boot = site.firmware_check
+        && (reboot::awaited_since(record, site).is_some() || reboot::untried_since(record, &standing, site).is_some());
     let is_first = standing.first_trials().next().is_some();
     let is_free = record.instance.is_none();
     rules::Updates {
@@ -32,6 +33,7 @@ pub(super) fn updates(record: &HostRecord, site: &rules::Site) -> rules::Updates
         host_requested: is_own(HostReprovision),
         dpus_requested: is_own(DpuReprovision),
         unproven: is_free && (awaits_boot || is_first),
+        awaits_boot: is_free && awaits_boot,
         restart_due: is_free && standing.is_restart_due && standing.is_fresh(record),
     }
 }

@@ -13,8 +13,10 @@ use types::Timestamp;
 use crate::{
     findings::BootReading,
     firmware::{reboot, trials},
+    power::Owner,
     rule_packs::{Availability, RuleQueries},
     site::Site,
+    status::gravity::{Gravity, RankedAlerts},
 };
 
 /// The rules' name for how long a boot may take.
@@ -28,6 +30,12 @@ const BOOTS_PER_PROOF: u32 = 2;
 enum Lack {
     Restart,
     Boot,
+    /// The host has booted, but the measurements of that boot have not arrived.
+    Measurements,
+    /// A boot is missing, and an operator has turned the host off.
+    Power,
+    /// A boot is missing, and this alert makes one dangerous.
+    Safety(String),
     /// No bundle approves the boot with this PCR 0.
     Bundle(String),
     /// The versions have not been read since the last boot, before which somebody may have flashed the host.
@@ -43,6 +51,9 @@ impl Lack {
     fn describe(&self, host: &str) -> String {
         match self {
             Self::Restart | Self::Boot => "the host to boot".to_owned(),
+            Self::Measurements => "a boot with measurements: those of its last boot have not arrived".to_owned(),
+            Self::Power => format!("the host to boot, but it was turned off: run `sitectl host power {host} on`"),
+            Self::Safety(alert) => format!("the host to boot, which waits for the end of its alert {alert}"),
             Self::Bundle(pcr0) => {
                 format!("the approval of the bundle with PCR 0 {pcr0:.12}, which `sitectl host bundle {host}` prints")
             }
@@ -76,12 +87,11 @@ impl Proofs {
         for trial in &mut standing.trials {
             trial.is_first = self.is_automatic && !self.proven.contains(&trial.key());
         }
-        let firsts: Vec<String> = standing.first_trials().collect();
         if record.life.failure.is_some() {
             fail(standing);
         }
         if rules.is_for(Purpose::Decommissioning, state) {
-            standing.failed.extend(firsts);
+            fail_first_trials(standing);
             standing.trials.clear();
             return;
         }
@@ -94,33 +104,43 @@ impl Proofs {
         }
         let Some(lack) = self.lack(record, standing, &rules) else { return trials::prove(standing) };
         if is_overdue(record, &rules) {
-            match lack {
-                // The host has booted with files that are proven, so its trouble is its own.
-                Lack::Sensors | Lack::Health(_) if firsts.is_empty() => return standing.trials.clear(),
-                Lack::Sensors | Lack::Health(_) => standing.failed.extend(firsts),
-                Lack::Bundle(_) => {}
-                Lack::Reading if standing.fault.is_empty() => {}
-                Lack::Restart | Lack::Boot | Lack::Reading => fail(standing),
-            }
+            judge_overdue(&lack, standing);
         }
-        standing.is_restart_due = lack == Lack::Restart;
-        standing.waits_for = lack.describe(&record.host.name);
+        if !standing.trials.is_empty() {
+            standing.is_restart_due = lack == Lack::Restart;
+            standing.waits_for = lack.describe(&record.host.name);
+        }
+    }
+
+    /// Returns what is missing of the boot that a proof needs.
+    fn lack_of_boot(&self, record: &HostRecord, standing: &Standing, rules: &RuleSet) -> Option<Lack> {
+        let site = self.queries.switches();
+        let after_start = |since| if record.booted_at() > Some(since) { Lack::Measurements } else { Lack::Boot };
+        if let Some(restarted_at) = reboot::awaited_since(record, site) {
+            return Some(after_start(restarted_at));
+        }
+        // Rules of earlier releases restart no host for a BMC's firmware, so its proof cannot wait for that.
+        if !rules.state_reads(&record.life.state, rules::Updates::restart_due.name()) {
+            return None;
+        }
+        let activated_at = reboot::untried_since(record, standing, site)?;
+        let was_started = record.started_at().max(record.booted_at()) > Some(activated_at);
+        Some(if was_started { after_start(activated_at) } else { Lack::Restart })
+    }
+
+    /// Returns what keeps a host from booting, whatever its firmware is.
+    fn obstacle_to_boot(&self, record: &HostRecord, rules: &RuleSet) -> Option<Lack> {
+        let alerts = RankedAlerts::of(record, rules, &self.queries.snapshot(record, Timestamp::now()));
+        if let Some((Gravity::Danger, seen)) = alerts.gravest() {
+            return Some(Lack::Safety(seen.alert.id.clone()));
+        }
+        Owner::Operator.wants_off(record).then_some(Lack::Power)
     }
 
     fn lack(&self, record: &HostRecord, standing: &Standing, rules: &RuleSet) -> Option<Lack> {
         let site = self.queries.switches();
-        if reboot::is_awaited(record, site) {
-            return Some(Lack::Boot);
-        }
-        // Rules of earlier releases restart no host for a BMC's firmware, so its proof cannot wait for that.
-        let needs_boot = standing.trials.iter().any(|trial| trial.is_first && !trial.target.of_dpu)
-            && rules.state_reads(&record.life.state, rules::Updates::restart_due.name());
-        if needs_boot
-            && let Some(activated_at) = reboot::activated_at(record)
-            && !reboot::has_booted_since(activated_at, record, site)
-        {
-            let was_started = record.started_at().max(record.booted_at()) > Some(activated_at);
-            return Some(if was_started { Lack::Boot } else { Lack::Restart });
+        if let Some(lack) = self.lack_of_boot(record, standing, rules) {
+            return Some(self.obstacle_to_boot(record, rules).unwrap_or(lack));
         }
         if let Some(pcr0) = unapproved_pcr0(record, site) {
             return Some(Lack::Bundle(pcr0));
@@ -152,6 +172,26 @@ pub(super) fn is_read_since_boot(record: &HostRecord, standing: &Standing) -> bo
     standing.is_fresh(record) && record.booted_at().unwrap_or_default() < read_at && read_at <= Timestamp::now()
 }
 
+/// Decides what becomes of a host's trials when the time for their proof is over.
+fn judge_overdue(lack: &Lack, standing: &mut Standing) {
+    let is_first = standing.first_trials().next().is_some();
+    match lack {
+        // The host has booted with files that are proven, so its trouble is its own.
+        Lack::Sensors | Lack::Health(_) if !is_first => standing.trials.clear(),
+        // A proven file is not to blame. An unproven one stops, so that an operator can give another host its trial.
+        Lack::Sensors | Lack::Health(_) | Lack::Power | Lack::Safety(_) => fail_first_trials(standing),
+        Lack::Bundle(_) => {}
+        Lack::Reading if standing.fault.is_empty() => {}
+        Lack::Restart | Lack::Boot | Lack::Measurements | Lack::Reading => fail(standing),
+    }
+}
+
+/// Stops the files that the host is the first to get.
+fn fail_first_trials(standing: &mut Standing) {
+    let firsts = Vec::from_iter(standing.first_trials());
+    standing.failed.extend(firsts);
+}
+
 /// Stops the files of all trials. They go on, so that a late success ends the stop.
 fn fail(standing: &mut Standing) {
     standing.failed.extend(standing.trials.iter().map(Trial::key));
@@ -176,4 +216,36 @@ fn is_overdue(record: &HostRecord, rules: &RuleSet) -> bool {
     let limit = seconds.map_or(DEFAULT_BOOT_TIME, Duration::from_secs).saturating_mul(BOOTS_PER_PROOF);
     let elapsed = Timestamp::now().since(record.life.entered_by(&record.host.id));
     rules.is_for(Purpose::Free, &record.life.state) && elapsed > limit
+}
+
+#[cfg(test)]
+mod tests {
+    use fleet::hardware::Installed;
+
+    use super::*;
+
+    /// True if a file is stopped once its proof has lacked this for too long.
+    fn is_stopped(lack: &Lack, is_first: bool) -> bool {
+        let mut trial = Trial::new("m".into(), Installed::default().target(), 1);
+        trial.is_first = is_first;
+        let mut standing = Standing::default();
+        standing.trials.push(trial);
+        judge_overdue(lack, &mut standing);
+        !standing.failed.is_empty()
+    }
+
+    #[test]
+    fn a_host_that_may_not_boot_stops_no_proven_file() {
+        for lack in [Lack::Power, Lack::Safety("Leak".into())] {
+            assert!(!is_stopped(&lack, false), "{lack:?}");
+            assert!(is_stopped(&lack, true), "{lack:?}");
+        }
+    }
+
+    #[test]
+    fn a_host_that_does_not_come_up_stops_even_a_proven_file() {
+        for lack in [Lack::Boot, Lack::Measurements] {
+            assert!(is_stopped(&lack, false), "{lack:?}");
+        }
+    }
 }

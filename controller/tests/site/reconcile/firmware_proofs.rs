@@ -36,7 +36,7 @@ impl Rig {
             rig.site.reconcile(ReconcileSettings { site: switches, firmware: rig.firmware.catalogue(), ..settings() });
         eventually("the new version", async || version(&rig.site.vendor(), BIOS) == "2.7.5").await;
         rig.site
-            .until(1, "the end of the update", |record| record.life.outcome.reason.contains("Nothing is requested"))
+            .until(1, "the end of the update", |record| record.life.outcome.reason.contains("Waiting for a boot"))
             .await;
         running.stop().await;
         rig
@@ -84,6 +84,33 @@ async fn only_a_boot_proves_a_file_and_another_file_of_that_version_is_untried()
 
     rig.publish("2.7.5, built again");
     assert_eq!(rig.second_host().await, "untried, may begin");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_boot_without_its_measurements_is_still_awaited_where_they_are_enforced() {
+    let rig = Rig::after_first_installation().await;
+    rig.site.event("rebooted", &[]).await.unwrap();
+    let record = rig.site.record(1).await;
+    let plain = rules::Site { firmware_check: true, ..bare_site() };
+    let enforcing = rules::Site { measured_boot: true, attestation: true.into(), ..plain.clone() };
+    for (switches, is_awaited) in [(plain, false), (enforcing, true)] {
+        assert_eq!(app::facts::snapshot(&record, &switches, types::Timestamp::now()).updates.awaits_boot, is_awaited);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_proof_names_what_keeps_its_host_from_booting() {
+    let rig = Rig::after_first_installation().await;
+    rig.site.request("maintenance", &[("operation", "power_off")]).await.unwrap();
+    let running = rig.site.reconcile(settings());
+    rig.site.until(1, "the power-off", |record| record.life.outcome.reason.contains("has turned the host off")).await;
+    running.stop().await;
+    let awaited = rig.pass().await.awaited_proofs;
+    assert!(awaited[0].ends_with("it was turned off: run `sitectl host power host-1 on`"), "{awaited:?}");
+
+    rig.site.put_alert("BmcLeakDetection", "Leak").await.unwrap();
+    let awaited = rig.pass().await.awaited_proofs;
+    assert!(awaited[0].ends_with("the end of its alert BmcLeakDetection"), "{awaited:?}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

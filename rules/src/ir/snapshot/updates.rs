@@ -25,6 +25,9 @@ area! {
             /// It is free, and has not booted since its restart for new firmware, or is the first with a file and has not
             /// proven that yet. No tenant gets it, whatever the rules say.
             unproven: bool,
+            /// It is unproven for lack of a boot with its new firmware. Where measured boot is enforced, a boot counts only
+            /// with its measurements.
+            awaits_boot: bool,
             /// It is the first with a file, such as a BMC's, and nothing has restarted it since the installation.
             restart_due: bool,
     }
