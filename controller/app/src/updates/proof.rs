@@ -102,8 +102,13 @@ impl Proofs {
         if record.instance.is_some() || rules.purposes().is_update(state.as_str()) {
             return;
         }
-        let Some(lack) = self.lack(record, standing, &rules) else { return trials::prove(standing) };
-        if is_overdue(record, &rules) {
+        let now = Timestamp::now();
+        let lack = self.lack(record, standing, &rules);
+        follow_obstacle(lack.as_ref(), standing, now);
+        let Some(lack) = lack else { return trials::prove(standing) };
+        // Other states have time limits of their own.
+        let is_free = rules.is_for(Purpose::Free, state);
+        if is_free && time_used(record.life.entered_by(&record.host.id), standing, now) > time_limit(&rules) {
             judge_overdue(&lack, standing);
         }
         if !standing.trials.is_empty() {
@@ -176,8 +181,10 @@ pub(super) fn is_read_since_boot(record: &HostRecord, standing: &Standing) -> bo
 fn judge_overdue(lack: &Lack, standing: &mut Standing) {
     let is_first = standing.first_trials().next().is_some();
     match lack {
-        // The host has booted with files that are proven, so its trouble is its own.
-        Lack::Sensors | Lack::Health(_) if !is_first => standing.trials.clear(),
+        // The host has booted with files that are proven, so its trouble is its own. But only a trial can end a stop.
+        Lack::Sensors | Lack::Health(_) if !is_first => {
+            standing.trials.retain(|trial| standing.failed.contains(&trial.key()));
+        }
         // A proven file is not to blame. An unproven one stops, so that an operator can give another host its trial.
         Lack::Sensors | Lack::Health(_) | Lack::Power | Lack::Safety(_) => fail_first_trials(standing),
         Lack::Bundle(_) => {}
@@ -210,12 +217,25 @@ fn unapproved_pcr0(record: &HostRecord, site: &rules::Site) -> Option<String> {
     }
 }
 
-/// True if the host has been free for longer than a proof may take. Other states have time limits of their own.
-fn is_overdue(record: &HostRecord, rules: &RuleSet) -> bool {
+/// Notes whether something keeps the host from booting, and when that ends.
+fn follow_obstacle(lack: Option<&Lack>, standing: &mut Standing, now: Timestamp) {
+    let is_obstructed = matches!(lack, Some(Lack::Power | Lack::Safety(_)));
+    if standing.is_boot_obstructed && !is_obstructed {
+        standing.unobstructed_at = Some(now.micros());
+    }
+    standing.is_boot_obstructed = is_obstructed;
+}
+
+/// Returns how long a host that became free at this time has had for its proof.
+fn time_used(free_since: Timestamp, standing: &Standing, now: Timestamp) -> Duration {
+    let unobstructed_at = standing.unobstructed_at.map(Timestamp::from_micros).unwrap_or_default();
+    now.since(free_since.max(unobstructed_at))
+}
+
+/// Returns how long a proof may take.
+fn time_limit(rules: &RuleSet) -> Duration {
     let seconds = rules.timeout(BOOT_TIMEOUT).and_then(|seconds| u64::try_from(seconds).ok());
-    let limit = seconds.map_or(DEFAULT_BOOT_TIME, Duration::from_secs).saturating_mul(BOOTS_PER_PROOF);
-    let elapsed = Timestamp::now().since(record.life.entered_by(&record.host.id));
-    rules.is_for(Purpose::Free, &record.life.state) && elapsed > limit
+    seconds.map_or(DEFAULT_BOOT_TIME, Duration::from_secs).saturating_mul(BOOTS_PER_PROOF)
 }
 
 #[cfg(test)]
@@ -224,14 +244,39 @@ mod tests {
 
     use super::*;
 
-    /// True if a file is stopped once its proof has lacked this for too long.
-    fn is_stopped(lack: &Lack, is_first: bool) -> bool {
+    /// Returns the standing of a host with one trial, whose proof has lacked this for too long.
+    fn overdue(lack: &Lack, is_first: bool) -> Standing {
         let mut trial = Trial::new("m".into(), Installed::default().target(), 1);
         trial.is_first = is_first;
         let mut standing = Standing::default();
         standing.trials.push(trial);
         judge_overdue(lack, &mut standing);
-        !standing.failed.is_empty()
+        standing
+    }
+
+    fn is_stopped(lack: &Lack, is_first: bool) -> bool {
+        !overdue(lack, is_first).failed.is_empty()
+    }
+
+    #[test]
+    fn a_trial_that_has_stopped_its_file_stays_open_after_a_late_boot() {
+        let mut late = overdue(&Lack::Boot, false);
+        judge_overdue(&Lack::Sensors, &mut late);
+        assert_eq!(late.trials.len(), 1);
+        assert_eq!(overdue(&Lack::Sensors, false).trials.len(), 0);
+    }
+
+    #[test]
+    fn the_time_for_a_proof_begins_again_when_a_leak_ends() {
+        let at = |seconds: u64| Timestamp::from_micros(seconds * 1_000_000);
+        let mut standing = Standing::default();
+        follow_obstacle(Some(&Lack::Boot), &mut standing, at(20));
+        follow_obstacle(Some(&Lack::Safety("Leak".into())), &mut standing, at(30));
+        assert_eq!(time_used(at(10), &standing, at(90)), Duration::from_secs(80));
+
+        follow_obstacle(Some(&Lack::Boot), &mut standing, at(100));
+        follow_obstacle(Some(&Lack::Boot), &mut standing, at(104));
+        assert_eq!(time_used(at(10), &standing, at(105)), Duration::from_secs(5));
     }
 
     #[test]

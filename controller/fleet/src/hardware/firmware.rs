@@ -99,6 +99,12 @@ pub struct Standing {
     /// Their proof needs a restart of the host.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_restart_due: bool,
+    /// Their proof needs a boot, but the host was turned off or is in danger.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_boot_obstructed: bool,
+    /// When that last ended, in microseconds. The time for their proof begins again then.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub unobstructed_at: Option<u64>,
     /// It is no longer stored, and always 0.
     #[deprecated(note = "compare `read_at` with the time of the host's last boot")]
     #[serde(skip)]
@@ -124,6 +130,7 @@ impl Standing {
 
     fn times(&mut self) -> Vec<&mut u64> {
         let mut times = vec![&mut self.read_in, &mut self.read_at];
+        times.extend(&mut self.unobstructed_at);
         times.extend(self.trials.iter_mut().map(|trial| &mut trial.sent_at));
         times
     }
