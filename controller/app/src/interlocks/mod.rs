@@ -56,8 +56,8 @@ pub use hold::{Held, Interlock};
 pub(crate) use intent::Intent;
 pub(crate) use kept_disks::KeptDisks;
 pub(crate) use other_instance::{
-    LOST_RELEASE, OTHER_INSTANCE, has_instance_ended, is_instance_connected, is_instance_gone, lost_instance,
-    runs_other_instance,
+    LOST_RELEASE, OTHER_INSTANCE, has_instance_ended, has_instance_left_dpus, is_instance_connected, is_instance_gone,
+    lost_instance, runs_other_instance,
 };
 pub(crate) use pass::OperatorPass;
 pub(crate) use retirement::Retirement;

@@ -45,6 +45,11 @@ pub(crate) fn is_instance_gone(record: &HostRecord) -> bool {
     has_instance_ended(record) || runs_other_instance(record)
 }
 
+/// True if the database has the host on the network of an instance that has ended, and that its DPUs no longer serve.
+pub(crate) fn has_instance_left_dpus(record: &HostRecord) -> bool {
+    is_instance_connected(record) && has_instance_ended(record) && !serves_own_instance(record)
+}
+
 /// True if the database has the host on the network of an instance.
 pub(crate) fn is_instance_connected(record: &HostRecord) -> bool {
     record.instance.is_some() && !record.host.use_admin_network

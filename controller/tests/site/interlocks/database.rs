@@ -357,6 +357,7 @@ async fn an_instance_that_has_ended_since_the_backup_is_named_and_does_not_come_
 
     site.release(&ended).await.unwrap();
     accept(&site).await.unwrap();
+    assert!(site.config(&dpu(1, 0)).await.unwrap().use_admin_network, "its address may be another host's by now");
     super::reach(&site, 1, CLEANING, settings).await;
 }
 

@@ -6,7 +6,10 @@ use types::Timestamp;
 
 use super::{fencing::unfence, holdings::differs_only_by_rollouts, system_disk::forget_system_disk};
 use crate::{
-    interlocks::{Served, has_instance_ended, is_quarantine_for_fenced, lost_hand_over, runs_other_instance},
+    interlocks::{
+        Served, has_instance_ended, has_instance_left_dpus, is_quarantine_for_fenced, lost_hand_over,
+        runs_other_instance,
+    },
     network::{OPERATOR, dpu_name, give_dpu_addresses, rivals_of_vpc},
     ops::{
         caller::{Caller, Permission},
@@ -33,13 +36,17 @@ impl Operations {
         let record = tx.host_record(&dpu.host).await?;
         check_not_ended(&record)?;
         check_no_other_system(&record, &dpu)?;
-        check_no_rival(&mut tx, &record).await?;
+        // The addresses of an instance that has left its DPUs may have gone to a DPU that has not reported yet.
+        let has_left = has_instance_left_dpus(&record);
+        if !has_left {
+            check_no_rival(&mut tx, &record).await?;
+        }
         // A DPU on the admin network names no instance, even if its quarantine keeps a tenant's system off that network.
         let is_cut_off = tx.with_holdings(|table| {
             table.of(&dpu.id).and_then(|holdings| holdings.enforced.as_ref()).is_some_and(Enforced::is_quarantined)
         });
         let may_hide_other_system = is_cut_off && has_instance_ended(&record) && !record.host.use_admin_network;
-        if runs_other_instance(&record) || may_hide_other_system {
+        if has_left || runs_other_instance(&record) || may_hide_other_system {
             let host = &record.host;
             tx.set_host_network(&host.id, host.desired_network_version, true, host.quarantine.as_ref(), now).await?;
             tx.note_tenant_system(&host.id, now).await?;
